@@ -133,6 +133,13 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
         }
     }
 
+    /// <summary>Like <see cref="BreakConnections"/>, but nothing arrives that the first host sends from now.</summary>
+    public void BreakBeforeAnswers(int one, int other)
+    {
+        foreach (var connection in (_networks[one]?.Connections ?? []).Where(each => each.RemoteHost == other))
+            connection.BreakBeforeAnswer();
+    }
+
     /// <summary>Adds a host with links to all hosts and to itself. Its addresses are "name" and "name:…".</summary>
     public void AddHost(string name)
     {

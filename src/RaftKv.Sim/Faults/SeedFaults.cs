@@ -9,6 +9,7 @@ internal sealed class SeedFaults
 {
     private readonly ScenarioRun _run;
     private readonly SimCluster _cluster;
+    private readonly SeedConfiguration _configuration;
     private readonly FaultInjector[] _injectors;
     private readonly TurnStalls _stalls;
 
@@ -16,6 +17,7 @@ internal sealed class SeedFaults
     {
         _run = run;
         _cluster = cluster;
+        _configuration = configuration;
         var world = run.World;
         var membership = new MembershipFaults(world, cluster, configuration);
         var heap = new FullHeapFaults(world, cluster, configuration);
@@ -35,6 +37,7 @@ internal sealed class SeedFaults
             new TransferFaults(world, cluster, configuration),
             new PauseFaults(world, cluster.Hosts, configuration.Faults),
             new LateReplyFaults(world, cluster, configuration),
+            new LockReplyFaults(world, cluster, configuration),
             new ClockFaults(world, cluster, configuration),
             new StandstillFaults(world, cluster, configuration),
             new DiskErrorFaults(world, cluster.Hosts, configuration.Faults)
@@ -78,5 +81,17 @@ internal sealed class SeedFaults
     {
         _run.Repair(_cluster.Hosts);
         _stalls.EndAll();
+        if (_configuration is { Operations.HasCrowdedClerks: true, Storage.Limits.SessionTimeout.TotalSeconds: < 1 })
+            SpeedUpDisks();
+    }
+
+    /// <summary>
+    /// A crowd never gives up. If its commits take longer than a session lives, each new session expires before its
+    /// first write, and the retries keep the commits slow. No cluster can serve that, so such a disk counts as a fault.
+    /// </summary>
+    private void SpeedUpDisks()
+    {
+        foreach (var host in _cluster.Hosts)
+            host.DiskFaults.MeanLatency = TimeSpan.FromMilliseconds(0.5);
     }
 }

@@ -42,7 +42,7 @@ internal sealed record OperationSettings
     /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
     public bool HasTightServers { get; init; }
 
-    /// <summary>Whether a Clerk may have only four requests in flight, which is fewer than it has waiters.</summary>
+    /// <summary>Whether many callers of a Clerk wait for one lock, at times more than it may have requests.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasCrowdedClerks { get; init; }
 
@@ -91,6 +91,7 @@ internal sealed record OperationSettings
         var hasUsers = isOneGroup && !hasManyKeys && Often(choose, "users");
         var hasQuota = !hasManyKeys && choose.Choose("quota", 3) == 0;
         var hasLittleMemory = hasQuota && choose.Choose("little memory", hasShards ? 4 : 2) > 0;
+        var isCrowded = choose.Choose("crowded Clerks", isFaultFree ? 2 : 3) == 1;
         var keys = hasManyKeys ? ManyKeys : hasUsers ? KeysOfUsers : Pick(choose, "keys", 3, 13, 13, 40);
         var seed = general with
         {
@@ -102,15 +103,14 @@ internal sealed record OperationSettings
                 // Little memory has no room for the events of a large revision.
                 Watches = hasLittleMemory ? 0 : Pick(choose, "watches", 0, 2, 5),
                 Leases = Pick(choose, "leases", hasUsers ? 3 : 0, 3, 8),
-                Locks = Pick(choose, "locks", 0, 1, 3),
+                Locks = isCrowded && !isFaultFree ? 3 : Pick(choose, "locks", 0, 1, 3),
                 Administration = Pick(choose, "administration", 0, 1, 1),
                 IsFaultFree = isFaultFree,
                 ChangesMembers = !isFaultFree && !hasShards && choose.Choose("members", 3) == 0,
                 ShardFounders = Pick(choose, "founders", 1, 2, 3, 3),
                 HasTally = others == 5,
                 HasTightServers = !isFaultFree && choose.Choose("tight servers", 4) == 3,
-                // Only a seed without faults demands that no lock is lost.
-                HasCrowdedClerks = isFaultFree && choose.Choose("crowded Clerks", 2) == 1,
+                HasCrowdedClerks = isCrowded,
                 HasLoadBalancer = !isFaultFree && isOneGroup && !hasUsers && choose.Choose("load balancer", 2) == 1,
                 Updates = 6,
                 // Memory is full before the quota is.

@@ -115,6 +115,7 @@ internal sealed record OperatorSettings
         Locks = Pick(choose, "locks", 0, 1),
         Administration = 0,
         HasTightServers = choose.Choose("tight servers", 6) == 0,
+        HasCrowdedClerks = choose.Choose("crowded Clerks", 3) == 0,
     };
 
     /// <summary>The operator changes the members, replaces disks and upgrades, so no fault does.</summary>

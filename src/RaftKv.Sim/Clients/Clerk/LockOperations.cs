@@ -40,7 +40,7 @@ internal sealed class LockOperations
         };
     }
 
-    /// <summary>Whether an owner may let a crowd of its own Clerk wait, while it has to renew its lease.</summary>
+    /// <summary>Whether a crowd of the same Clerk may wait behind a caller, who has to renew its lease.</summary>
     public bool HasCrowds { get; init; }
 
     public Task LockAsync(Job job)
@@ -49,6 +49,9 @@ internal sealed class LockOperations
         var time = job.Draw.OneIn(12) ? default(TimeSpan?) : job.Draw.Time(shortest, 6);
         var wait = job.Draw.Any(Timeout.InfiniteTimeSpan, default, job.Draw.Time(0, 4));
         var claim = new Claim(job, job.Draw.Any(_names), time ?? _defaultTime, _oracle.Position);
+        // Under faults, few callers get their lock before the faults end. So their crowds come with them.
+        if (HasCrowds && _deadlines is { IsFaultFree: false } && job.Draw.OneIn(2))
+            CallCrowd(claim);
         return TakeAsync(claim, wait, time);
     }
 
@@ -74,6 +77,12 @@ internal sealed class LockOperations
 
     private static IEnumerable<KvItem> Line(StoreState state, string name) =>
         state.In(Below(name)).Where(item => IsQueued(name, item));
+
+    private void CallCrowd(Claim first)
+    {
+        for (var waiter = 0; waiter < CrowdSize; waiter++)
+            first.Job.Client.Run(next => JoinCrowdAsync(next, first.Name));
+    }
 
     /// <summary>Waits for a lock, and releases it at once.</summary>
     private Task JoinCrowdAsync(Job job, string name)
@@ -186,8 +195,7 @@ internal sealed class LockOperations
             return TimeSpan.Zero;
         if (!HasCrowds || !job.Draw.OneIn(4))
             return job.Draw.Any(default, job.Draw.Time(0, 1), job.Draw.Time(0, 6));
-        for (var waiter = 0; waiter < CrowdSize; waiter++)
-            job.Client.Run(next => JoinCrowdAsync(next, claim.Name));
+        CallCrowd(claim);
         return claim.Ttl;
     }
 

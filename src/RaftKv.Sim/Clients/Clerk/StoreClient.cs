@@ -190,6 +190,8 @@ internal sealed class StoreClient : RepeatingFaults
         var isPatient = _configuration.Operations!.IsFaultFree;
         var consistency = draw.OneIn(2) ? ReadConsistency.ReadIndex : draw.Any(Enum.GetValues<ReadConsistency>());
         var isCrowded = _configuration.Operations.HasCrowdedClerks;
+        // With few requests in flight, waiters enter one at a time, and no fault can let one overtake another.
+        var tightOneIn = isCrowded ? 3 : 8;
         return options with
         {
             Endpoints = hasFixedMembers && !Mix.Store.IsSharded && draw.OneIn(4) ? [draw.Any([.. Servers])] : Servers,
@@ -204,7 +206,7 @@ internal sealed class StoreClient : RepeatingFaults
             MinBackoff = TimeSpan.FromMilliseconds(draw.Any(5, 20)),
             MaxBackoff = _configuration.ElectionTimeout / draw.Any(1, 2),
             MaxPendingPerSession = draw.OneIn(8) ? 1 : _configuration.Storage.Limits.MaxPendingPerSession,
-            Rpc = new() { MaxRequestsInFlight = isCrowded || (!isPatient && draw.OneIn(8)) ? 4 : 1024 },
+            Rpc = new() { MaxRequestsInFlight = (isPatient ? isCrowded : draw.OneIn(tightOneIn)) ? 4 : 1024 },
             Time = draw.OneIn(2) ? Platform.Time : null,
             TraceEvery = draw.Any(1, 7),
         };
