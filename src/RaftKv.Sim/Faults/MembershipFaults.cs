@@ -12,6 +12,13 @@ namespace RaftKv.Sim.Faults;
 internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.ClusterFaults.MembershipEvery, Concern.Membership)
 {
+    public override void Start()
+    {
+        base.Start();
+        if (configuration.ClusterFaults.HasLearner)
+            Begin(() => Insist([.. Add(1)]));
+    }
+
     /// <summary>Asks for one change now.</summary>
     public void Change(IDecisions choose)
     {
@@ -24,6 +31,16 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
     }
 
     protected override void Strike() => Change(Choose);
+
+    /// <summary>Asks again and again, until the servers have been added.</summary>
+    private void Insist(List<MemberChange> additions) => Later(configuration.ElectionTimeout / 2, () =>
+    {
+        if (additions.TrueForAll(added => cluster.Current.Groups[0].Members?.Find(added.Id) is not null))
+            return;
+        if (cluster.Leader(Choose) is { } leader)
+            cluster.ChangeMembership(leader, additions);
+        Insist(additions);
+    });
 
     /// <summary>A seed that loses a disk needs three voters at all times.</summary>
     private bool SurvivesLostDisk(Configuration members, List<MemberChange> changes)

@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -8,7 +7,7 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Keeps a leader from applying entries for a long time, once in a seed without other faults. Its heartbeats go on, so
-/// no election helps. It must hand over by itself.
+/// no election helps. It must hand over to a voter by itself, even if a learner is the fastest member.
 /// </summary>
 internal sealed class SlowLeaderFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : FaultInjector(world, Concern.Clock, lane: -8)
@@ -28,29 +27,27 @@ internal sealed class SlowLeaderFaults(SimWorld world, SimCluster cluster, SeedC
     {
         if (cluster.Leader(Choose) is not { Server.Replica: var replica } leader)
             return;
-        var term = replica.Raft.Term;
-        var isHeld = true;
-        TimeSpan? lagsSince = null;
+        var lags = false;
+        var patience = configuration.ElectionTimeout * Patience;
+        var demand = InThisIncident(() => Later(patience, () => DemandSuccessor(leader, patience)));
         replica.Applier.MayApply = _ =>
         {
-            lagsSince ??= World.Now;
-            return IsStopped || !isHeld;
+            if (!lags)
+                demand();
+            lags = true;
+            return IsStopped;
         };
-        var length = configuration.ElectionTimeout * 2 * Patience;
+        var length = configuration.Faults.Duration - World.Now;
         World.Scheduler.Record(
             null, TraceKind.Fault, leader.Host.Index, length.Ticks,
             $"{leader.Host} applies no entry for {Seconds.Duration(length)}");
-        Later(length, () =>
-        {
-            var lag = World.Now - lagsSince;
-            if (replica.Raft.Role == Role.Leader && replica.Raft.Term == term
-                && lag > configuration.ElectionTimeout * Patience)
-                World.Fail(Property, $"{leader.Host} leads, but has applied nothing for {Seconds.Duration(lag.Value)}");
-        });
-        EvenLater(length, () =>
-        {
-            isHeld = false;
-            ((IReplicaLoop)replica).ScheduleTurn();
-        });
+        // The faults have ended by then, so this turn applies the entries.
+        EvenLater(length + configuration.Faults.Latency, ((IReplicaLoop)replica).ScheduleTurn);
+    }
+
+    private void DemandSuccessor(Machine slow, TimeSpan lag)
+    {
+        if (cluster.Current.LeaderOf(0) is not var (leader, _) || leader == slow || !KnownCluster.IsVoter(leader))
+            World.Fail(Property, $"{slow.Host} has lagged for {Seconds.Duration(lag)}, but no other voter leads");
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using RaftKv.Diagnostics;
 
 namespace RaftKv.Sim.Settings;
@@ -103,6 +104,10 @@ internal sealed record ClusterFaultSettings
 
     /// <summary>The additional latency between one server and the others, also after the faults.</summary>
     public TimeSpan FarLatency { get; init; }
+
+    /// <summary>Whether a further server joins at the beginning, and stays a learner.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasLearner { get; init; }
 
     /// <summary>Mean time between changes of membership; zero: none.</summary>
     public TimeSpan MembershipEvery { get; init; }

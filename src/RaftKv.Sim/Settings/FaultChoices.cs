@@ -32,7 +32,19 @@ internal sealed record FaultChoices
         HasClockFaults = true,
     };
 
-    /// <summary>Those, and the conditions that seldom cost a leader its term.</summary>
+    /// <summary>
+    /// For the kinds that check how soon the cluster recovers from one fault. No message is lost or late, because a
+    /// single one can cost a bare majority its leader.
+    /// </summary>
+    public static FaultChoices ReliableLinks { get; } = Links with
+    {
+        DropPercent = [0],
+        ReorderPercent = [0],
+        BreaksIn10000 = [0],
+        HasClockFaults = false,
+    };
+
+    /// <summary>The faults of <see cref="Links"/>, and the conditions that seldom cost a leader its term.</summary>
     public static FaultChoices Background { get; } = Links with
     {
         Upgrades = OneIn(4, true),
@@ -108,6 +120,7 @@ internal sealed record FaultChoices
     public bool[] StandsStill { get; init; } = [false];
     public bool[] LosesLinksForGood { get; init; } = [false];
     public bool[] ConnectsSlowly { get; init; } = [false];
+    public bool[] HasLearner { get; init; } = [false];
 
     public FaultSettings Draw(IDecisions choose, TimeSpan timeout, TimeSpan duration, bool hasReadLeases) => new()
     {
@@ -176,6 +189,7 @@ internal sealed record FaultChoices
             StandsStill = choose.One(StandsStill),
             ConnectsSlowly = choose.One(ConnectsSlowly),
             SilentProxyEvery = timeout * choose.One(SilentProxyEvery),
+            HasLearner = HasLearner.Contains(true) && choose.One(HasLearner),
         };
     }
 
@@ -192,6 +206,7 @@ internal sealed record FaultChoices
         AimsAtPairs = [false],
         TurnsTakeTime = [false],
         StallsEvery = [0],
+        HasLearner = [false],
     };
 
     /// <summary>

@@ -93,5 +93,5 @@ internal sealed record SeedConfiguration : ScenarioSettings
 
     /// <summary>Whether no fault, client or operator changes the members of the first group.</summary>
     public bool HasFixedMembers() => Operator is null && Operations is not { ChangesMembers: true }
-        && ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
+        && ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0, HasLearner: false };
 }

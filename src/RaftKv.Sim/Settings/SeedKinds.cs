@@ -162,8 +162,7 @@ internal static class SeedKinds
 
     /// <summary>
     /// One hang, and the time to check that the cluster goes on. The leader accepts only a few commands while its own
-    /// disk hangs. No message is late: the other servers need every answer of each other, and a single late one can
-    /// cost them their leader.
+    /// disk hangs.
     /// </summary>
     private static SeedChoices HangingDisk(SeedChoices general) => general with
     {
@@ -172,13 +171,10 @@ internal static class SeedKinds
         ThinkTime = [0.5],
         Callers = [1],
         UncommittedBytes = [1000],
-        Faults = FaultChoices.Links with
+        Faults = FaultChoices.ReliableLinks with
         {
             DiskHangEvery = [4],
-            DropPercent = [0],
-            ReorderPercent = [0],
-            BreaksIn10000 = [0],
-            HasClockFaults = false,
+            HasLearner = OneIn(2, true),
             Always = new() { OnlyDisksHang = true },
         },
     };
@@ -187,9 +183,13 @@ internal static class SeedKinds
     private static SeedChoices SlowLeader(SeedChoices general) => general with
     {
         Nodes = [2, 3, 5],
-        Duration = [26],
+        Duration = [20],
         ThinkTime = [0.5],
-        Faults = new() { Always = new() { SlowLeaderAfter = general.ElectionTimeout * 8 } },
+        Faults = FaultChoices.ReliableLinks with
+        {
+            HasLearner = [false, true, true],
+            Always = new() { SlowLeaderAfter = general.ElectionTimeout * 8 },
+        },
     };
 
     /// <summary>
@@ -237,6 +237,12 @@ internal static class SeedKinds
         Clerks = [1],
         Callers = [1],
         ReadProbeEvery = [1.0 / 6],
-        Faults = new() { LatencyMs = [stepMs], FlushMs = [stepMs], Always = new() { RefusesConnections = true } },
+        Faults = new()
+        {
+            LatencyMs = [stepMs],
+            FlushMs = [stepMs],
+            HasLearner = OneIn(3, true),
+            Always = new() { RefusesConnections = true },
+        },
     };
 }
