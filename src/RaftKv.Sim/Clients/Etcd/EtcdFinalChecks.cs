@@ -74,6 +74,8 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
         await RequireStreamsAsync();
         await EndTokensAsync();
         await RaceLoginAsync();
+        await RevokePermissionAsync();
+        await ExportHashAsync();
         // The first loss may leave a wrong state, and only a second loss shows it.
         await LoseLeaderAsync();
         await LoseLeaderAsync();
@@ -165,6 +167,28 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
         await client.UntilAsync(cluster.IsSettled);
         if (login is not null)
             RequireError(await client.RepeatAsync(KeyRequests.Everything, login), GrpcStatus.Unauthenticated);
+    }
+
+    private async Task RevokePermissionAsync()
+    {
+        await client.InsistAsync(
+            new AuthRoleRevokePermissionRequest { Role = Keeper, Key = KeyRequests.Zero, RangeEnd = KeyRequests.Zero });
+        await client.UntilAsync(cluster.IsSettled);
+        RequireError(await client.RepeatAsync(KeyRequests.Everything, new Login(Keeper)), GrpcStatus.PermissionDenied);
+    }
+
+    /// <summary>A user who was added with etcd's hash of a password must have that hash in an etcd snapshot.</summary>
+    private async Task ExportHashAsync()
+    {
+        var hash = ByteString.CopyFromUtf8("$2a$04$" + new string('h', 53));
+        await client.InsistAsync(new AuthUserAddRequest { Name = "hashed", HashedPassword = hash.ToBase64() });
+        await client.UntilAsync(cluster.IsSettled);
+        var call = client.Open(new SnapshotRequest(), client.Member, Login.Root, requiresLeader: true);
+        var saved = await client.EndAsync(call, Patience);
+        // The import is checked with a snapshot from the time of the faults.
+        client.Notes.Calls.Remove(saved);
+        if (saved.Response is not null && SnapshotCheck.BytesOf(saved).AsSpan().IndexOf(hash.Span) < 0)
+            throw new InvariantViolationException(EtcdProperties.Snapshots, $"{saved} lacks the hash of a password");
     }
 
     private async Task<Login?> LogInAsync()
