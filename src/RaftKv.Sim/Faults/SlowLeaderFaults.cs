@@ -14,8 +14,8 @@ internal sealed class SlowLeaderFaults(SimWorld world, SimCluster cluster, SeedC
 {
     private const string Property = "a slow leader hands over";
 
-    // The time for noticing the lag and for the transfer, in election time-outs.
-    private const int Patience = 8;
+    // In election time-outs. A successor may need too long to catch up, so this allows for a second attempt.
+    private const int Patience = 16;
 
     public override void Start()
     {

@@ -183,7 +183,7 @@ internal static class SeedKinds
     private static SeedChoices SlowLeader(SeedChoices general) => general with
     {
         Nodes = [2, 3, 5],
-        Duration = [20],
+        Duration = [28],
         ThinkTime = [0.5],
         Faults = FaultChoices.ReliableLinks with
         {
