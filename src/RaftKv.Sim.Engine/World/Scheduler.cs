@@ -48,9 +48,6 @@ internal sealed class Scheduler(Trace trace)
     /// <summary>Called before each callback of a node.</summary>
     public Action<SimLoop>? CallbackBegins { get; set; }
 
-    /// <summary>Called before time moves on. All work of this instant has run, except that of paused nodes.</summary>
-    public Action? InstantEnds { get; set; }
-
     /// <summary>Ends the run at the first trace line with this text; null: nothing does.</summary>
     public string? Until { get; set; }
 
@@ -222,11 +219,7 @@ internal sealed class Scheduler(Trace trace)
     private void Advance(in DueEvent due)
     {
         if (due.TimeTicks > NowTicks)
-        {
-            InstantEnds?.Invoke();
             _eventsBeforeNow = EventCount;
-        }
-
         NowTicks = due.TimeTicks;
         var where = ((long)TraceKind.Event << 32) | (uint)(due.Loop?.Index ?? -1);
         Trace.Hash.Add(NowTicks, where, due.Argument, _order);

@@ -5,10 +5,7 @@ namespace RaftKv.Sim.World;
 /// <summary>Adds the log messages of nodes to the trace.</summary>
 internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogger
 {
-    /// <summary>The number of messages that an operator sees by default.</summary>
-    public long Lines { get; private set; }
-
-    /// <summary>Occurs for each such message.</summary>
+    /// <summary>Occurs for each message that an operator sees by default.</summary>
     public event Action<LoggedLine>? Logged;
 
     public ILogger CreateLogger(string categoryName) => this;
@@ -25,10 +22,7 @@ internal sealed class TraceLogging(Scheduler scheduler) : ILoggerFactory, ILogge
         Func<TState, Exception?, string> formatter)
     {
         if (logLevel >= LogLevel.Information)
-        {
-            Lines++;
             Logged?.Invoke(new LoggedLine(logLevel, eventId.Name, state));
-        }
 
         scheduler.Record(
             scheduler.Current, TraceKind.Node, eventId.Id, (int)logLevel,

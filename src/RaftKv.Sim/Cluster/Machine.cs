@@ -3,7 +3,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
-using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.World;
@@ -44,7 +43,6 @@ internal sealed class Machine
                 return;
             if (line.Level >= LogLevel.Warning)
                 LastWarning = (world.Now, line);
-            Monitor?.Log.Check(line);
         };
     }
 
@@ -104,11 +102,8 @@ internal sealed class Machine
     /// <summary>The node; null until it has read its data, and after its process has ended.</summary>
     public StoreNode? Node => _serving is var (node, loop) && !loop.IsStopped ? node : null;
 
-    /// <summary>Whether each process of the node gets a <see cref="Monitor"/>.</summary>
+    /// <summary>Whether each connection to the node's port gets a <see cref="PortTap"/>.</summary>
     public bool IsMonitored { get; init; }
-
-    /// <summary>Follows the latest process of the node; null if nothing does.</summary>
-    public NodeMonitor? Monitor { get; private set; }
 
     /// <summary>The last warning or error of any node on this machine.</summary>
     public (TimeSpan At, LoggedLine Line)? LastWarning { get; private set; }
@@ -119,20 +114,11 @@ internal sealed class Machine
     /// <summary>The etcd API of the node, which stops before it; null: it has none.</summary>
     public IDisposable? Services { get; set; }
 
-    /// <summary>The work of those services on each open call.</summary>
-    public IEnumerable<Task> OpenCalls { get; set; } = [];
-
-    /// <summary>The memory that those calls hold for their responses.</summary>
-    public IEnumerable<RaftKv.Etcd.Exit.Reservation> Reservations { get; set; } = [];
-
-    /// <summary>Says whether one of those calls waits for the hash of a password.</summary>
+    /// <summary>Says whether a call of those services waits for the hash of a password.</summary>
     public Func<bool> IsHashing { get; set; } = static () => false;
 
     /// <summary>The other thread of a class begins no job before this task has ended.</summary>
     public Task WorkerDelay { get; set; } = Task.CompletedTask;
-
-    /// <summary>The shares of the node's turns whose next turn a fault holds back.</summary>
-    public HashSet<TurnShare> LateShares { get; } = [];
 
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;
@@ -291,9 +277,10 @@ internal sealed class Machine
         try
         {
             options = Configure(options);
-            Monitor = IsMonitored ? new NodeMonitor(_world, options.Server, platform.Time, () => Server) : null;
             var network = Network(platform.Network, options);
-            platform = platform with { Network = Monitor?.Tap(network) ?? network };
+            if (IsMonitored)
+                network = new TappedNetwork(network, accepted => new PortTap(_world, this, accepted.RemoteAddress));
+            platform = platform with { Network = network };
             if (LiveHeapBytes is not null)
                 platform = platform with { LiveHeapBytes = _ => LiveHeapBytes.Value };
             var node = await StoreNode.StartAsync(options, platform);
@@ -301,8 +288,6 @@ internal sealed class Machine
                 return;
             if (FirstStart.Configuration is not null)
                 FirstStart = FirstStart.Refused;
-            if (Monitor is not null)
-                node.Server.StateMachine.Restored += Monitor.Log.Unrestored.Clear;
             Services = null;
             _serving = (node, platform.Loop);
             Serving?.Invoke(node, platform);

@@ -46,7 +46,7 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether the run checks what servers believe and keep, and how fast they recover.</summary>
     public bool ChecksState { get; init; }
 
-    /// <summary>Whether it also checks their status and metrics while they work, and ends with final checks.</summary>
+    /// <summary>Whether it also checks their protocol and all groups, and ends with final checks.</summary>
     public bool Inspects { get; init; }
 
     /// <summary>Whether it ends with a <see cref="Cluster.ShrinkCheck"/>, if its limits allow that.</summary>

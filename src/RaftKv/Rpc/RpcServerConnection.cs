@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
 using RaftKv.Wire;
@@ -63,9 +64,6 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
 
     /// <summary>Whether the dialler is waiting for a response.</summary>
     public bool IsAwaitingReply => _unanswered > 0;
-
-    /// <summary>The number of requests in flight.</summary>
-    public int Unanswered => _unanswered;
 
     /// <summary>How many unanswered requests are long polls, see <see cref="RpcReply.BeginLongPoll"/>.</summary>
     public int LongPolls { get; set; }
@@ -224,6 +222,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     internal void Answer(ReadOnlySpan<byte> frame)
     {
         _unanswered--;
+        if (Assertions.AreOn && (LongPolls < 0 || LongPolls > _unanswered))
+            throw Assertions.Failed($"a connection counts {LongPolls} long polls among {_unanswered} requests");
         if (_provisionalCluster is { } told && told != _server.NamedCluster)
             Welcome(new FrameWriter(), _peer!);
         Send(frame);

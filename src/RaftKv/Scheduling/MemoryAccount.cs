@@ -1,3 +1,5 @@
+using RaftKv.Diagnostics;
+
 namespace RaftKv.Scheduling;
 
 /// <summary>
@@ -53,7 +55,12 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     public long ShareOf(MemoryUse use) => Policy.ShareOf(use);
 
     /// <summary>Adds to a use, or subtracts from it. It never fails: the memory is in use already.</summary>
-    public void Add(MemoryUse use, long bytes) => Interlocked.Add(ref _bytes[(int)use], bytes);
+    public void Add(MemoryUse use, long bytes)
+    {
+        var total = Interlocked.Add(ref _bytes[(int)use], bytes);
+        if (Assertions.AreOn && total < 0)
+            throw Assertions.Failed($"the account has {total} bytes for {use}, so some were freed twice");
+    }
 
     /// <summary>Adds to a use if the policy allows it.</summary>
     /// <param name="use">The use.</param>

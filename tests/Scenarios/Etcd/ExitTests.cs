@@ -161,7 +161,8 @@ public sealed class ExitTests
         var stalled = Begin(member, Below("list"), new ClientConnection(), count: 1, isStalled: true)[0];
         await member.Rig.SleepAsync(_stallTimeout);
         var account = member.Services.Memory;
-        account.Add(MemoryUse.Connections, account.FreeBytesForWork(isSmall: false) - (20 * ValueBytes));
+        var excess = account.FreeBytesForWork(isSmall: false) - (20 * ValueBytes);
+        account.Add(MemoryUse.Connections, Math.Max(0, excess));
 
         Assert.Equal("etcdserver: too many requests", (await member.Begin(Below("list")).End)?.Message);
         await member.Rig.SleepAsync(10 * Rig.Moment);

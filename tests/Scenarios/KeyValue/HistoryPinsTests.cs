@@ -22,7 +22,7 @@ public sealed class HistoryPinsTests
             }
             else
             {
-                added.Add(pins.Add(owner: this, position: number % 5));
+                added.Add(pins.Add(position: number % 5));
                 open.Add(added[^1]);
             }
 

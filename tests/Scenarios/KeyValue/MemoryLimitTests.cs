@@ -138,11 +138,13 @@ public sealed class MemoryLimitTests
             Assert.Matches(@"fill (8\d|9\d|100) % .* that node 1 has .* more memory", warning);
         });
 
-    [Fact]
-    public void Writes_that_arrive_together_do_not_exceed_the_memory() => Run([WithMemory(Limit)], async store =>
+    [Theory]
+    [InlineData(100, 0)]
+    [InlineData(20, 900)]
+    public void Concurrent_writes_fit_into_the_memory(int keys, int bytes) => Run([WithMemory(Limit)], async store =>
     {
         var writes = Enumerable.Range(0, 100)
-            .Select(round => store.ExecuteAsync(Puts($"{round}/", 100, 0), firstUnacknowledged: 1));
+            .Select(round => store.ExecuteAsync(Puts($"{round}/", keys, bytes), firstUnacknowledged: 1));
         var results = await Task.WhenAll([.. writes]);
 
         Assert.Contains(results, result => result.Status == KvStatus.Ok);

@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
-using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
@@ -32,6 +31,24 @@ public sealed class DiskReclaimerTests
         await rig.SleepAsync(Rig.Moment);
 
         await RequireValuesAsync(rig, 10);
+    });
+
+    [Fact]
+    public void A_store_that_had_no_room_to_shrink_does_so_at_its_next_start() => Rig.Run(async rig =>
+    {
+        await FillAsync(rig);
+        _freeBytes = 0;
+        await KeepOnlyAsync(key => key % 10 == 0);
+        await rig.SleepAsync(Rig.Moment);
+        _server.Replica.Snapshots.TakeNow();
+        await rig.SleepAsync(Rig.Moment);
+        _server.Dispose();
+        Assert.True(FileBytes(rig) > 100 * ValueBytes);
+
+        _freeBytes = long.MaxValue;
+        await StartAsync(rig);
+
+        await rig.UntilAsync(() => FileBytes(rig) < 20 * ValueBytes, LabCluster.ElectionTimeout * 5);
     });
 
     [Fact]
@@ -101,7 +118,7 @@ public sealed class DiskReclaimerTests
             Storage = options.Storage with { SnapshotChunkBytes = ValueBytes },
             KeyValue = new KvOptions
             {
-                Sizes = new Sizes { ShrunkBytes = ValueBytes, HistoryBlockBytes = ValueBytes },
+                Sizes = new() { ShrunkBytes = ValueBytes, HistoryBlockBytes = ValueBytes, FewChangedBytes = 1 << 20 },
                 ValueMemory = new ValueMemory(0, () => new SparseFile(_scratch)),
             },
         };

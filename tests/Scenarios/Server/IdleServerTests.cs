@@ -41,6 +41,35 @@ public sealed class IdleServerTests
     });
 
     [Fact]
+    public void An_idle_cluster_only_exchanges_heartbeats() => Rig.Run(async rig =>
+    {
+        var (cluster, _) = await StartAsync(rig, nodes: 3);
+        var raft = cluster.Leader.Replica.Raft;
+        var (entries, messages) = (raft.LastIndex, rig.World.Network.MessageCount);
+        rig.Lines.Clear();
+
+        await rig.SleepAsync(raft.Options.HeartbeatInterval * 100);
+
+        Assert.InRange(rig.World.Network.MessageCount - messages, 390, 420);
+        Assert.Equal(entries, raft.LastIndex);
+        Assert.Empty(rig.Lines);
+    });
+
+    [Fact]
+    public void An_election_adds_little_to_a_lease_that_an_idle_leader_has_kept() => Rig.Run(async rig =>
+    {
+        var (cluster, clerk) = await StartAsync(rig, nodes: 3);
+        await clerk.ExecuteAsync(KvRequest.GrantLease(TimeSpan.FromSeconds(20)));
+        await clerk.DisposeAsync();
+        await rig.SleepAsync(TimeSpan.FromSeconds(15));
+        var leader = cluster.Leader;
+
+        await LabCluster.OnAsync(leader, () => leader.Replica.TransferAsync());
+
+        await rig.UntilAsync(() => leader.StateMachine.LeaseCount == 0, TimeSpan.FromSeconds(8));
+    });
+
+    [Fact]
     public void A_read_that_waits_for_entries_ends_when_the_follower_loses_its_leader() => Rig.Run(async rig =>
     {
         var (cluster, clerk) = await StartAsync(rig, nodes: 3, configure: options => options with

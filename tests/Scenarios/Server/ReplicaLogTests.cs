@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
 
-/// <summary>The troubles that an operator must learn of. A sweep notices a false line, but not a missing one.</summary>
+/// <summary>The troubles that an operator must learn of.</summary>
 public sealed class ReplicaLogTests
 {
     [Fact]

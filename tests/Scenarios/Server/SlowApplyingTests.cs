@@ -56,6 +56,22 @@ public sealed class SlowApplyingTests
     });
 
     [Fact]
+    public void A_leader_that_is_behind_for_a_moment_stays_and_refuses_nothing() => Run(async (rig, cluster) =>
+    {
+        var leader = cluster.Leader;
+        var hold = ApplyHold.On(leader.Replica);
+        var first = leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession));
+        await rig.SleepAsync(_timeout * 0.4);
+
+        var second = leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession));
+        await rig.SleepAsync(Rig.Ms(5));
+        hold.Dispose();
+
+        Assert.Equal((KvStatus.Ok, KvStatus.Ok), ((await first).Status, (await second).Status));
+        Assert.Same(leader, cluster.Leader);
+    });
+
+    [Fact]
     public void Hand_overs_get_rare_if_leading_makes_every_member_slow() => Run(async (rig, cluster) =>
     {
         foreach (var replica in cluster.Servers.Select(server => server.Replica))

@@ -10,9 +10,6 @@ internal interface IFrameTap
     void Receiving(in Frame frame);
 
     void Sending(in Frame frame);
-
-    /// <summary>Called at least once, whichever side has closed the connection.</summary>
-    void Closed();
 }
 
 /// <summary>A network that shows the frames of each accepted connection to a tap.</summary>
@@ -60,16 +57,8 @@ internal sealed class TappedNetwork(INetwork network, Func<IConnection, IFrameTa
             _handler!.Received(bytes);
         }
 
-        public void Closed(string reason)
-        {
-            tap.Closed();
-            _handler!.Closed(reason);
-        }
+        public void Closed(string reason) => _handler!.Closed(reason);
 
-        public void Dispose()
-        {
-            tap.Closed();
-            connection.Dispose();
-        }
+        public void Dispose() => connection.Dispose();
     }
 }

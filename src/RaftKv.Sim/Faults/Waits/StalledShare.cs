@@ -1,11 +1,10 @@
 using RaftKv.Scheduling;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;
 
 /// <summary>One share of a node's turns. Its next turn waits until all stalls have ended.</summary>
-internal sealed class StalledShare(Machine machine, SimLoop loop, TurnShare share, int sliceWork)
+internal sealed class StalledShare(SimLoop loop, TurnShare share, int sliceWork)
 {
     private int _stalls;
     private Action? _heldTurn;
@@ -25,14 +24,9 @@ internal sealed class StalledShare(Machine machine, SimLoop loop, TurnShare shar
     public void Run(Action turn)
     {
         if (_stalls > 0)
-        {
             _heldTurn = turn;
-            machine.LateShares.Add(share);
-            return;
-        }
-
-        machine.LateShares.Remove(share);
-        turn();
+        else
+            turn();
     }
 
     public void EndAll()

@@ -89,10 +89,9 @@ internal sealed class TurnStalls : RepeatingFaults
     {
         var turns = server.Turns;
         var process = new Process((SimLoop)server.Node.Loop);
-        machine.LateShares.Clear();
         foreach (var share in (TurnShare[])[turns.Applying, turns.Reads, turns.LongReads, turns.Watches])
         {
-            var stalled = new StalledShare(machine, process.Loop, share, turns.SliceWork);
+            var stalled = new StalledShare(process.Loop, share, turns.SliceWork);
             var post = share.PostTurn;
             share.PostTurn = turn => post(() => RunTurn(process, stalled, turn));
             process.Shares.Add(stalled);

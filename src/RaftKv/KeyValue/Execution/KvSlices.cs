@@ -53,7 +53,7 @@ internal sealed class KvSlices(KvState state) : INotifyCompletion
     /// <summary>Keeps the present readable for a read that has paused, and also the past if it needs that.</summary>
     public void Freeze(bool withPast)
     {
-        var pin = state.Pin(this, withPast ? state.History.Start : Position);
+        var pin = state.Pin(withPast ? state.History.Start : Position);
         _frozen = new Frozen(Position, Revision, OldestRevision, pin);
     }
 

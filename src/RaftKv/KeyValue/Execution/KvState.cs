@@ -308,9 +308,9 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     public HistoryPins Pins { get; } = [];
 
     /// <summary>Keeps the records from one on, even after a compaction.</summary>
-    public HistoryPin Pin(object owner, long position)
+    public HistoryPin Pin(long position)
     {
-        var pin = Pins.Add(owner, position);
+        var pin = Pins.Add(position);
         MarkChanges(_firstChange);
         return pin;
     }

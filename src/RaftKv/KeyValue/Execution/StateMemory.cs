@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Scheduling;
 
 namespace RaftKv.KeyValue;
@@ -11,6 +12,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
 
     // The oldest revision when its changes were last counted, their number, and the separate values up to their end.
     private (long Revision, long Records, long SeparateValues) _oldest;
+    private long _measuresUntilRecount;
 
     /// <summary>The sum of <see cref="KvEntry.ResidentBytes"/> of the present keys.</summary>
     public long EntriesBytes { get; set; }
@@ -40,6 +42,8 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     /// <summary>Updates the account for a state in service.</summary>
     public void Measure()
     {
+        if (Assertions.AreOn && --_measuresUntilRecount < 0)
+            AssertCounts();
         var history = state.History;
         if (_oldest.Revision != state.OldestRevision)
         {
@@ -85,5 +89,21 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
         _keys.Dispose();
         _history.Dispose();
         _snapshots.Dispose();
+    }
+
+    /// <summary>Counts everything again. The larger the state, the more rarely that happens.</summary>
+    private void AssertCounts()
+    {
+        _measuresUntilRecount = (long)state.Store.Count + state.Deleted.Count + state.Sessions.Count;
+        var budget = state.Work.Budget;
+        var workBefore = budget.Total;
+        var actual = (
+            Entries: state.Store.Inspect().Sum(entry => entry.ResidentBytes),
+            Deleted: state.Deleted.Inspect().Sum(entry => (long)entry.KeyBytes.Length),
+            Found: state.Sessions.Groups.SelectMany(group => group.OldestFirst).Sum(session => session.FoundBytes));
+        budget.Add(workBefore - budget.Total);
+        var counted = (EntriesBytes, state.Deleted.KeyBytes, state.Sessions.FoundBytes);
+        if (counted != actual)
+            throw Assertions.Failed($"keys, deleted keys and results count as {counted} bytes, but take {actual}");
     }
 }

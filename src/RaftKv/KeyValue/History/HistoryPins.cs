@@ -18,9 +18,9 @@ internal sealed class HistoryPins : IReadOnlyCollection<HistoryPin>
     /// <summary>The first record that a pin keeps; <see cref="long.MaxValue"/> without a pin.</summary>
     public long FirstPosition => _pins.Min?.Position ?? long.MaxValue;
 
-    public HistoryPin Add(object owner, long position)
+    public HistoryPin Add(long position)
     {
-        var pin = new HistoryPin(owner, position, ++_added);
+        var pin = new HistoryPin(position, ++_added);
         _pins.Add(pin);
         return pin;
     }

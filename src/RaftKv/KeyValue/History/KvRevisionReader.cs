@@ -32,7 +32,7 @@ internal sealed class KvRevisionReader : IDisposable
         (Revision, OldestRevision) = (state.Revision, state.OldestRevision);
         Leases = state.Leases.InUnsignedOrder().Select(lease => (lease.Id, lease.TtlMs));
         MemoryBytes = IndexEntryBytes * ((long)state.Store.Count + state.Deleted.Count + state.Leases.Count);
-        _pin = state.Pin(this, _first);
+        _pin = state.Pin(_first);
     }
 
     /// <summary>The revision of the store.</summary>

@@ -21,7 +21,7 @@ internal sealed class KvView : IDisposable
     {
         _state = state;
         _keys = new RangeCursor(state, range, position);
-        _pin = state.Pin(this, position);
+        _pin = state.Pin(position);
         StateEnds = stateEnds;
         _onStateEnd = stateEnds.Register(Dispose);
     }

@@ -58,4 +58,7 @@ internal sealed class SortedStore : IKvStore
 
     /// <inheritdoc/>
     public IEnumerable<KvEntry> InKeyOrder(KvKey? from = null) => _sorted.From(from ?? KvKey.Empty);
+
+    /// <inheritdoc/>
+    public IEnumerable<KvEntry> Inspect() => _sorted.All;
 }

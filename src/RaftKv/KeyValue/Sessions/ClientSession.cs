@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 
 namespace RaftKv.KeyValue;
 
@@ -93,6 +94,8 @@ internal sealed class ClientSession(ClientId client, long timeoutMs)
         }
 
         _results.RemoveRange(0, acknowledged);
+        if (Assertions.AreOn && _results.Count == 0 && (FoundBytes, _contentBytes) != (0, 0))
+            throw Assertions.Failed($"a session without results counts {FoundBytes} and {_contentBytes} bytes");
         if (_results is { Count: 0, Capacity: > RetainedResults })
             _results = null;
     }

@@ -152,9 +152,6 @@ public sealed class KvServer : IDisposable
     /// <summary>How many requests were repeated while the first attempt was in progress.</summary>
     internal long RepeatedRequests => _requests.Repeated;
 
-    /// <summary>The requests that a retry would join.</summary>
-    internal IEnumerable<(ClientId, RequestId)> RequestsInProgress => _requests.All;
-
     /// <summary>The number of open connections of clients and other servers.</summary>
     internal int ConnectionCount => Node.Rpc.Accepted.Count;
 

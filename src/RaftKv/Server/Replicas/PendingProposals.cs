@@ -17,8 +17,8 @@ internal sealed class PendingProposals<TResult>(Func<long> now)
     /// <summary>The number of waiting callers.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The entries for which callers wait.</summary>
-    public IEnumerable<LogIndex> Indexes => _waiting.Keys;
+    /// <summary>Whether a caller waits for an entry that the core has appended.</summary>
+    public bool WaitsForEntries => _waiting.Count > 0;
 
     /// <summary>The number of callers that got no result.</summary>
     public long Failed { get; private set; }

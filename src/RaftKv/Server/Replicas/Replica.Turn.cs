@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.Scheduling;
 
 namespace RaftKv.Server;
@@ -70,6 +71,8 @@ public sealed partial class Replica<TResult>
                 _commitNotice.TurnEnded(now);
                 _inbox.WakeAt(Math.Min(_raft.NextDeadline, _commitNotice.Deadline));
                 Notices.TurnEnded();
+                if (Assertions.AreOn)
+                    CallerAssertions.Check(this, _pendingReads);
             }
 
             // Call this even after the last turn: the next start may find what it has written.

@@ -133,8 +133,6 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal int WaitingReads => _pendingReads.Count;
 
-    internal PendingReads PendingReads => _pendingReads;
-
     /// <summary>The largest command that fits into a message. Tests lower it.</summary>
     internal int MaxCommandBytes { get; set; }
 

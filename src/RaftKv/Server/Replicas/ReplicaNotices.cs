@@ -69,14 +69,11 @@ internal sealed class ReplicaNotices(
             LeaderHasUnapplied?.Invoke();
     }
 
-    public void AppliesSlowly(NodeId successor, LogIndex entry, TimeSpan time)
-    {
-        observer?.HandsOver(successor);
+    public void AppliesSlowly(NodeId successor, LogIndex entry, TimeSpan time) =>
         ReplicaLog.Noticed(
             logger, LogLevel.Warning, name,
             $"hands the leadership to {successor}, which is faster: entry {entry} has been committed for "
             + $"{Milliseconds(time.Ticks)}, and is not applied here. Check this node's disk and processor");
-    }
 
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);

@@ -39,9 +39,4 @@ public abstract class ReplicaObserver
     public virtual void TurnEnded()
     {
     }
-
-    /// <summary>The leader gives way to another voter, because it applies too slowly.</summary>
-    internal virtual void HandsOver(NodeId successor)
-    {
-    }
 }

@@ -44,6 +44,8 @@ internal sealed class SnapshotInstaller<TResult>(
             await replica.NextTurn.WaitAsync();
         if (replica.IsStopped)
             return;
+        if (Assertions.AreOn && snapshots.IsSaving)
+            throw Assertions.Failed("the state is dropped while a snapshot is saved from it");
         replica.Owner.DropState();
         replica.State.Enter(StateStage.Dropped);
     }

@@ -38,6 +38,8 @@ internal sealed class KvProposer(
         if (KvProblem.IfAbove(replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
             return new KvReply(tooLarge.ToResult());
 
+        if (Assertions.AreOn && replica is { HasWaiting: false, IsStopped: false } && admission.HasReservations)
+            throw Assertions.Failed("memory is reserved for writes, but no proposal waits");
         admission.Reserve(write);
         var outcome = await replica.ProposeCheckedAsync(bytes, command.Trace);
         admission.Release(write);

@@ -15,6 +15,9 @@ internal sealed class WriteAdmission(
 {
     private readonly ResultGuard _results = new(machine, memory);
 
+    /// <summary>Whether memory is reserved for writes in progress.</summary>
+    public bool HasReservations => memory.PendingBytes > 0 || _results.PendingBytes > 0;
+
     /// <summary>Judges a command that has the leader's limits. The first rule that applies decides.</summary>
     public Admission Judge(KvCommand command)
     {

@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
 using RaftKv.Server;
@@ -26,27 +27,39 @@ public sealed class DefectTests
 
     [Theory]
     [InlineData("pins of its history")]
-    [InlineData("views of writes")]
-    [InlineData("subscriptions")]
-    [InlineData("reserved bytes")]
+    [InlineData("views that wait")]
+    [InlineData("watches")]
+    [InlineData("permits of long reads")]
+    [InlineData("bytes for requests")]
     [InlineData("bytes for watches")]
     [InlineData("bytes for answers")]
     [InlineData("bytes for events")]
-    [InlineData("callers for a turn")]
-    public void A_leak_is_found_beside_open_calls_and_although_a_restart_frees_it(string leaked)
+    public void A_leak_is_found_at_rest(string leaked)
     {
-        var drawn = Schedule.Of(1, choose => Clusters.Draw(SeedKind.Etcd, choose)).Configuration;
-        var busy = Calm() with { Etcd = drawn.Etcd! with { Mix = EtcdMix.LongWaits } };
-        var leaking = new ClusterScenario(watch: (world, cluster) =>
+        var violation = RunWith((world, cluster) => Later(world, cluster, server => Leak(server, leaked)));
+
+        Assert.Matches($@"{Leftovers.Property}: .* n1 has \d+ {leaked}", violation);
+    }
+
+    [Fact]
+    public void A_failed_assertion_fails_the_seed_although_its_caller_catches_the_exception()
+    {
+        var violation = RunWith((world, cluster) => Later(world, cluster, server =>
+            Assert.Throws<InvariantViolationException>(() => server.Node.Memory.Add(MemoryUse.Answers, -1))));
+
+        Assert.Matches($"^{Assertions.Property}: the account has -1 bytes for Answers.* on n1", violation);
+    }
+
+    [Fact]
+    public void Servers_that_send_far_more_than_their_heartbeats_are_found_at_rest()
+    {
+        var violation = RunWith((_, cluster) => cluster.Configure = options =>
         {
-            var machine = cluster.Machines[0];
-            world.After(TimeSpan.FromSeconds(2), () => machine.Host.Post(() => Leak(machine.Server!, leaked)));
-            world.After(TimeSpan.FromSeconds(3), () => machine.Exit("a restart"));
+            var raft = options.Replica.Raft with { HeartbeatInterval = options.Replica.Raft.HeartbeatInterval / 20 };
+            return options with { Replica = options.Replica with { Raft = raft } };
         });
 
-        var violation = new Schedule(leaking, 1, busy).Run().Violation;
-
-        Assert.Matches($@"{Holders.Property}: n1 holds \d+ {leaked}", violation);
+        Assert.StartsWith("an idle cluster is quiet", violation, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -90,24 +103,23 @@ public sealed class DefectTests
             case "pins of its history":
                 new KvViews(store).Open(store.State, new KvScan(), store.History.End);
                 break;
-            case "views of writes":
+            case "views that wait":
                 new KvViews(store).Await(new KvCommand(KvRequest.Get("key"), default, new(1), new(1)));
                 break;
-            case "subscriptions":
+            case "watches":
                 server.Watches.Subscribe(KvScan.Of("idle"), store.Revision + 1, _ => { });
                 break;
-            case "reserved bytes":
-                server.Memory.PendingBytes++;
-                break;
-            case "callers for a turn":
-                server.Turns.Reads.PostTurn = _ => { };
-                server.Turns.Reads.Spend(server.Turns.SliceWork);
+            case "permits of long reads":
+                _ = server.Reads.PermitsFor(KvRequest.Get("key"))[0].Acquire();
                 break;
             default:
                 server.Node.Memory.Add(Enum.Parse<MemoryUse>(leaked["bytes for ".Length..], ignoreCase: true), 1);
                 break;
         }
     }
+
+    private static void Later(SimWorld world, SimCluster cluster, Action<KvServer> defect) =>
+        world.After(TimeSpan.FromSeconds(4), () => cluster.Hosts[0].Post(() => defect(cluster.ServerOn(0)!)));
 
     private static string? RunWith(Action<SimWorld, SimCluster> defect) =>
         new Schedule(new ClusterScenario(watch: defect), 1, Calm()).Run().Violation;

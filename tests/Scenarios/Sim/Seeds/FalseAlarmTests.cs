@@ -16,57 +16,12 @@ namespace RaftKv.Scenarios.Sim;
 /// <summary>Rare situations in which a check or the simulated operator could blame a correct cluster.</summary>
 public sealed class FalseAlarmTests
 {
-    private readonly SimWorld _world = new(seed: 1);
     private readonly SeedConfiguration _settings;
 
     public FalseAlarmTests()
     {
         var calm = Schedule.Of(1, Benchmarks.Plain).Configuration;
         _settings = calm with { Inspects = true, Storage = calm.Storage with { SnapshotChunkBytes = 4096 } };
-    }
-
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void An_idle_leader_may_commit_many_entries_only_to_compact_its_history(bool compacts)
-    {
-        const int Steps = 30;
-        var (cluster, leader, _) = Start();
-        Write(leader, Steps);
-        for (var step = 1; step <= Steps; step++)
-        {
-            var command = LabCluster.Command(compacts ? KvRequest.Compact(step) : KvRequest.ExpireLeases);
-            var delay = _settings.ElectionTimeout * step / Steps;
-            _world.After(delay, () => LabCluster.OnAsync(leader, () => leader.ProposeAsync(command).AsTask()));
-        }
-
-        new Settling(_world, cluster, _settings).RequireRest([]);
-
-        Assert.Equal(compacts ? null : "an idle cluster is quiet", _world.Failure?.Property);
-    }
-
-    [Fact]
-    public void A_follower_need_not_log_a_snapshot_that_it_receives_while_it_applies_the_same_entries()
-    {
-        var (cluster, leader, follower) = Start();
-        var raft = leader.Replica.Raft;
-        Do(follower, () => follower.Replica.Snapshots.TakeNow());
-        Write(leader, count: 1);
-        Do(leader, () => leader.Replica.Snapshots.TakeNow());
-        var piece = Await(leader, () => leader.Replica.Snapshots.ReadForClientAsync(new(raft.Snapshot, 0)))!.Value;
-        var message = new Message(
-            raft.Id, follower.Replica.Raft.Id, raft.Term, 1, piece with { Configuration = raft.Configuration });
-        var events = new List<string?>();
-        _world.Log!.Logged += line => events.Add(line.Event);
-
-        Do(leader, () => leader.Node.Links.Send(GroupId.First, message, raft.Configuration));
-        Do(follower, () => follower.Replica.SnapshotTransfers.Start(new() { SnapshotChunks = { message } }));
-        Do(follower, () => follower.Replica.Snapshots.TakeNow());
-
-        new Settling(_world, cluster, _settings).RequireRest([]);
-        Assert.Null(_world.Failure);
-        Assert.DoesNotContain(nameof(ReplicaLog.SnapshotSaved), events);
-        Assert.Equal(raft.Snapshot, follower.Replica.Raft.Snapshot);
     }
 
     [Fact]
@@ -144,41 +99,4 @@ public sealed class FalseAlarmTests
     }
 
     private static bool Leads(KvServer server) => server.Replica.Raft.Role == Role.Leader;
-
-    private (SimCluster Cluster, KvServer Leader, KvServer Follower) Start()
-    {
-        var cluster = new SimCluster(_world, _settings);
-        foreach (var host in cluster.Hosts)
-            host.Start();
-        _world.RunFor(_settings.ElectionTimeout * 10);
-        var servers = cluster.ServersOf(cluster.Current.Groups[0]).ToList();
-        return (cluster, servers.Single(Leads), servers.First(server => !Leads(server)));
-    }
-
-    private void Write(KvServer leader, int count)
-    {
-        var client = Execute(LabCluster.Command(KvRequest.OpenSession)).Session!.Client;
-        var requests = Enumerable.Repeat(KvRequest.Put("k", "v"), count).Append(KvRequest.CloseSession);
-        foreach (var (place, request) in requests.Index())
-        {
-            var number = new RequestId((ulong)place + 1);
-            Execute(new KvCommand(request, client, number, number));
-        }
-
-        KvResult Execute(KvCommand command) => Await(leader, () => leader.ExecuteAsync(command).AsTask()).Result;
-    }
-
-    private T Await<T>(KvServer server, Func<Task<T>> work)
-    {
-        Task<T>? running = null;
-        Do(server, () => running = work());
-        Assert.True(running?.IsCompleted, $"{_world.Failure}");
-        return running!.GetAwaiter().GetResult();
-    }
-
-    private void Do(KvServer server, Action work)
-    {
-        server.Node.Loop.Post(_ => work(), null);
-        _world.RunFor(_settings.ElectionTimeout);
-    }
 }

@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// Checks that a member tries to delete the key of a Lock or a Campaign that fails while it waits. The oracle cannot
 /// demand that, because the deletion may be lost. A key that stays blocks the next waiter until its lease ends.
 /// </summary>
-internal sealed class QueuedKeys(List<OpenCall> calls, Action<string, string> fail)
+internal sealed class QueuedKeys(List<Exchange> calls, Action<string, string> fail)
 {
     public const string Property = "a lock that fails leaves no key";
 
@@ -27,7 +27,7 @@ internal sealed class QueuedKeys(List<OpenCall> calls, Action<string, string> fa
     public void Answered(KvRequest request)
     {
         if (request.Transaction is { Then: [{ Operation: KvOperation.Put } put], Else: [_] }
-            && calls.Exists(call => Line.Of(call.Exchange.Request) is { } line && Has(line, put.Key)))
+            && calls.Exists(call => Line.Of(call.Request) is { } line && Has(line, put.Key)))
             _keys.Add(put.Key);
     }
 
@@ -38,17 +38,17 @@ internal sealed class QueuedKeys(List<OpenCall> calls, Action<string, string> fa
     }
 
     /// <summary>Call this when a call has failed, and is no longer open.</summary>
-    public void Failed(OpenCall call, EtcdException failure)
+    public void Failed(Exchange call, EtcdException failure)
     {
-        if (Line.Of(call.Exchange.Request) is not { } line)
+        if (Line.Of(call.Request) is not { } line)
             return;
         var keys = _keys.Count(key => Has(line, key));
-        var waiters = calls.Count(other => Line.Of(other.Exchange.Request)?.Name == line.Name);
+        var waiters = calls.Count(other => Line.Of(other.Request)?.Name == line.Name);
         if (keys <= waiters)
             return;
 
         // A member that stops can send nothing more.
-        if (call.Exchange.WasMemberLeaving)
+        if (call.WasMemberLeaving)
             _keys.RemoveWhere(key => Has(line, key));
         else
             fail(Property, $"ends {call} with \"{failure.Message}\", and keeps {keys} keys for {waiters} waiters");

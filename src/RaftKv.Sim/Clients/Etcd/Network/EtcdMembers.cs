@@ -227,20 +227,12 @@ internal sealed class EtcdMembers
         {
             Duration = _settings.HashTime > TimeSpan.Zero ? _settings.HashTime : QuickHasher.UsualDuration,
         };
-        var monitor = new MemberMonitor(_run.World, (SimLoop)platform.Loop, server, _settings);
+        var monitor = new MemberMonitor(_run.World, (SimLoop)platform.Loop);
         var services = new EtcdServices(
             server, options, platform, _settings.Limits, hasher,
             $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort), monitor);
         _cluster.Machines[host].Services = services;
         _cluster.Machines[host].IsHashing = () => hasher.IsBusy;
-        _cluster.Machines[host].OpenCalls =
-            from served in _calls
-            where served.Call.Loop == platform.Loop && !served.Call.HasEnded
-            select served.Call.Work;
-        _cluster.Machines[host].Reservations =
-            from served in _calls
-            where served.Call.Loop == platform.Loop && !served.Call.HasEnded && served.Call.Reserved is not null
-            select served.Call.Reserved;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop, monitor);
         server.StateMachine.Restored += () => port.Snapshots++;
         if (_settings.TurnTime > TimeSpan.Zero)

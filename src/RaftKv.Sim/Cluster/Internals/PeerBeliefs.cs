@@ -11,20 +11,19 @@ internal static class PeerBeliefs
     {
         if (cluster.ServerOn(host) is not { Replica.IsStopped: false } server)
             return null;
-        var machine = cluster.Machines[host];
         var raft = server.Replica.Raft;
         var problems =
             from peer in cluster.ServersOf(cluster.Current.Groups[0])
             let id = peer.Replica.Raft.Id
             where id != raft.Id && raft.Configuration.Find(id) is not null && !raft.IsRemoved
             where raft.Role == Role.Leader || raft.Leader == id
-            select About(server.Node, peer.Node, machine.Monitor);
-        var found = problems.FirstOrDefault(problem => problem is not null) ?? machine.Monitor?.Log.Omission(server);
-        return found is null ? null : $"{machine.Address} {found}";
+            select About(server.Node, peer.Node);
+        var found = problems.FirstOrDefault(problem => problem is not null);
+        return found is null ? null : $"{cluster.Machines[host].Address} {found}";
     }
 
     /// <summary>One of the two nodes follows the other, so messages pass in both directions.</summary>
-    private static string? About(RaftNode node, RaftNode peer, NodeMonitor? monitor)
+    private static string? About(RaftNode node, RaftNode peer)
     {
         var id = peer.Options.Id;
         if ((node.Links.WhyUnreachable(id) ?? node.Links.RefusalOf(id)) is { } reason)
@@ -39,9 +38,7 @@ internal static class PeerBeliefs
             return "is mistaken about whose connections it must keep";
 
         var traffic = node.Links.Traffic.Single(each => each.Peer == id);
-        var isCounted = traffic is { SentBytes: > 0, ReceivedBytes: > 0 }
-            && !(traffic.ReceivedBytes > monitor?.ReceivedBytes.GetValueOrDefault(id));
-        return isCounted && traffic.MemoryBytes == peer.Memory.LimitBytes
+        return traffic is { SentBytes: > 0, ReceivedBytes: > 0 } && traffic.MemoryBytes == peer.Memory.LimitBytes
             ? null
             : $"counts {traffic.SentBytes} bytes to {id} and {traffic.ReceivedBytes} back, and takes its memory for "
                 + $"{traffic.MemoryBytes}";
