@@ -45,6 +45,22 @@ public sealed class QueuedQueryTests
         Assert.Equal(0, lab.Cluster.Leader.Node.Memory.BytesOf(MemoryUse.Requests));
     });
 
+    [Fact]
+    public void A_class_without_free_memory_still_answers_queries_with_short_arguments() => Run(1, async lab =>
+    {
+        foreach (var server in lab.Cluster.Servers)
+            server.Node.Memory.Add(MemoryUse.Keys, MemoryBytes);
+
+        // The arguments are JSON, in which 180 bytes take 244, and 200 take 272.
+        var shortQuery = Search(lab.Clerk, callers: 1, bytes: 180, default)[0];
+        var longQuery = Search(lab.Clerk, callers: 1, bytes: 200, default)[0];
+        await lab.Rig.SleepAsync(10 * Rig.Moment);
+
+        Assert.True(shortQuery.IsCompleted);
+        Assert.Equal(180, await shortQuery);
+        Assert.False(longQuery.IsCompleted);
+    });
+
     private static List<Task<int>> Search(Clerk clerk, int callers, int bytes, CancellationToken end)
     {
         var index = new ReplicatedClient<Index>(clerk);

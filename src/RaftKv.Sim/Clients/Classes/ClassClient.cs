@@ -47,6 +47,9 @@ internal sealed class ClassClient : RepeatingFaults
     /// <inheritdoc cref="ClassSettings.AsksFollowers"/>
     public bool AsksFollowers { get; init; }
 
+    /// <inheritdoc cref="ClassServers.TrySlowDown"/>
+    public required Func<bool> TrySlowDown { get; init; }
+
     public bool IsClosed { get; private set; }
 
     public override void Start()
@@ -90,6 +93,12 @@ internal sealed class ClassClient : RepeatingFaults
 
     protected override void Strike()
     {
+        if (!_cluster.DoClientsPause && TrySlowDown() && Draw(_tested.Calls.Count - 1) is { IsReadOnly: true } last)
+        {
+            _host.Post(async () => await AbandonAsync(last, TimeSpan.Zero));
+            _host.Post(async () => await AbandonAsync(last, ClassServers.BriefJob / 4));
+        }
+
         var incident = World.Trace.Incident;
         var request = Draw();
         var reads = DrawReads();
@@ -114,6 +123,27 @@ internal sealed class ClassClient : RepeatingFaults
                 var known = waiter < LargestCrowd ? LatestResultOf(query) : null;
                 Post(WaitingQuery.Of(query, known, _settings.AttemptTimeout));
             }
+        }
+    }
+
+    /// <summary>Sends a query, and leaves before a slow job ends. If it still waits, the server must drop it.</summary>
+    private async Task AbandonAsync(KvRequest query, TimeSpan delay)
+    {
+        var time = _host.Platform!.Time;
+        using var leaving = new CancellationTokenSource(ClassServers.BriefJob / 2, time);
+        await Task.Delay(delay, time);
+        try
+        {
+            await _clerk!.ReadAsync(query, new ReadOptions { Consistency = ReadConsistency.Stale }, leaving.Token);
+        }
+        catch (OperationCanceledException)
+        {
+            foreach (var connection in _host.Connections)
+                connection.Break();
+        }
+        catch (Exception failure) when (failure is ClerkException or ObjectDisposedException)
+        {
+            // Nobody needs the answer.
         }
     }
 

@@ -15,6 +15,9 @@ namespace RaftKv.Sim.Clients;
 /// </summary>
 internal sealed class ClassServers : RepeatingFaults
 {
+    /// <summary>The time of a job after <see cref="TrySlowDown"/>. It ends within an attempt of a client.</summary>
+    public static readonly TimeSpan BriefJob = TimeSpan.FromMilliseconds(60);
+
     private const long MemoryLimitBytes = 1L << 30;
 
     private readonly SimCluster _cluster;
@@ -23,6 +26,7 @@ internal sealed class ClassServers : RepeatingFaults
     private readonly IDecisions _delays;
     private readonly ClassReplays _replays;
     private int _deployed;
+    private bool _isNextJobSlow;
 
     public ClassServers(
         ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, ClassUnderTest tested,
@@ -46,6 +50,16 @@ internal sealed class ClassServers : RepeatingFaults
 
     /// <summary>The latest deployed code.</summary>
     public ReplicatedClass Code => _releases[_deployed].Release;
+
+    private bool HasSlowJobs => _configuration.Kind is SeedKind.General or SeedKind.Snapshots && !IsStopped;
+
+    /// <summary>Sometimes makes the next job of the sweep's own class slow, and says whether it has.</summary>
+    public bool TrySlowDown()
+    {
+        var isSlow = _configuration.Class is not null && HasSlowJobs && _delays.Choose("slow query", 10) == 0;
+        _isNextJobSlow |= isSlow;
+        return isSlow;
+    }
 
     /// <returns>Whether there was a newer release.</returns>
     public bool DeployNext()
@@ -101,10 +115,11 @@ internal sealed class ClassServers : RepeatingFaults
     {
         // The servers of a further cluster have no delays.
         var machine = _cluster.Machines.FirstOrDefault(each => each.Host.Platform?.Loop.IsCurrent == true);
-        var isSlow = machine is not null && _configuration.Kind is SeedKind.General or SeedKind.Snapshots && !IsStopped
-            && _delays.Choose("slow job", 30) == 0;
+        var isSlow = machine is not null && HasSlowJobs && (_isNextJobSlow || _delays.Choose("slow job", 30) == 0);
+        var duration = _isNextJobSlow ? BriefJob : _configuration.ElectionTimeout;
+        _isNextJobSlow = false;
         if (isSlow)
-            await Task.Delay(_configuration.ElectionTimeout, machine!.Host.Platform!.Time);
+            await Task.Delay(duration, machine!.Host.Platform!.Time);
         else
             await Task.Yield();
         await (machine?.WorkerDelay ?? Task.CompletedTask);

@@ -143,6 +143,7 @@ internal sealed class ClassWorkload : IWorkload
         {
             WaitsInCrowds = _configuration.Class is { WaitsInCrowds: true },
             AsksFollowers = _configuration.Class is { AsksFollowers: true } && _configuration.HasFixedMembers(),
+            TrySlowDown = Servers.TrySlowDown,
         });
         return _clients[^1];
     }

@@ -13,6 +13,9 @@ internal class Ledger
     /// <summary>So many linked objects do not fit into one line of a snapshot.</summary>
     private const int LongChain = 70;
 
+    /// <summary>A server reserves memory for a query with so long an argument.</summary>
+    private const int LongTitle = 400;
+
     private static readonly string?[] _notes = [null, "rent", "RENT", "\ud800"];
 
     private readonly Dictionary<int, Account> _accounts = [];
@@ -34,7 +37,7 @@ internal class Ledger
         .WithCall<Third>((ledger, draw) =>
             ledger.Choose(draw.Choose("trial", 3) == 0 ? Third.Tariff.Trial : default, draw.Choose("later", 3) * 100))
         .WithCall<Ledger>((ledger, draw) => ledger.BalanceOf(draw.Choose("account", 3)))
-        .WithCall<Ledger>((ledger, draw) => ledger.Report());
+        .WithCall<Ledger>((ledger, draw) => ledger.Report(new string('.', LongTitle)));
 
     public virtual long Book(int account, int amount, string? note = null)
     {
@@ -105,8 +108,8 @@ internal class Ledger
     public long BalanceOf(int account) => _accounts.GetValueOrDefault(account)?.Balance ?? 0;
 
     [Query]
-    public (int Kinds, long[] ByNote, int Carried) Report() =>
-        (_kinds.Count, [.. _byNote.Values.Select(account => account.Balance)], _carried?.Length ?? 0);
+    public (int Title, int Kinds, long[] ByNote, int Carried) Report(string title) =>
+        (title.Length, _kinds.Count, [.. _byNote.Values.Select(account => account.Balance)], _carried?.Length ?? 0);
 
     private static ClassUnderTest Releases() => new(typeof(Third))
     {
