@@ -9,6 +9,9 @@ internal sealed class ConnectionShare
     /// <summary>The sum of their <see cref="Reservation.Weight"/>.</summary>
     public long Weight { get; set; }
 
+    /// <summary>The weight when the first waiter last found no room. Only an assertion reads it.</summary>
+    public long WeightAtLastTry { get; set; }
+
     /// <summary>The calls that wait for room, in the order of their arrival.</summary>
     public Queue<ExitWaiter> Waiters { get; } = [];
 

@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
@@ -127,6 +128,9 @@ internal sealed class ExitQueue : IDisposable
             reservation.Share.Holders++;
         }
 
+        var (holders, weight) = (reservation.Share.Holders, reservation.Share.Weight);
+        if (Assertions.AreOn && (holders > _holders.Count || (holders == 0 && weight != 0)))
+            throw Assertions.Failed($"a connection counts {holders} of {_holders.Count} calls, with {weight} bytes");
         _unknown += (reservation.IsUnknown ? 1 : 0) - (wasUnknown ? 1 : 0);
         if (hasShrunk || hasEnded || wasUnknown)
             AdmitSoon();
@@ -135,6 +139,8 @@ internal sealed class ExitQueue : IDisposable
     /// <summary>Admits the waiters that have room, one of each connection in each round.</summary>
     public void AdmitWaiters()
     {
+        if (Assertions.AreOn && !_admitsSoon && _waiting.Any(share => share.Weight < share.WeightAtLastTry))
+            throw Assertions.Failed("a connection has freed room, but its next call has waited for the timer");
         _admitsSoon = false;
         // A connection that is served moves to the end, so this loop meets it again.
         var next = _waiting.First;
@@ -142,6 +148,7 @@ internal sealed class ExitQueue : IDisposable
         {
             next = node.Next;
             var isServed = TryServe(node.Value);
+            node.Value.WeightAtLastTry = node.Value.Weight;
             if (!isServed && node.Value.Waiters.Count > 0)
                 continue;
             _waiting.Remove(node);
@@ -166,6 +173,7 @@ internal sealed class ExitQueue : IDisposable
         if (share.Waiters.Count == 0)
         {
             share.AdmittedAt = Now;
+            share.WeightAtLastTry = share.Weight;
             _waiting.AddLast(share);
         }
 
