@@ -225,8 +225,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (Assertions.AreOn && (LongPolls < 0 || LongPolls > _unanswered))
             throw Assertions.Failed($"a connection counts {LongPolls} long polls among {_unanswered} requests");
         if (_provisionalCluster is { } told && told != _server.NamedCluster)
-            Welcome(new FrameWriter(), _peer!);
-        Send(frame);
+            Send([.. WriteWelcome(new FrameWriter(), _peer!), .. frame]);
+        else
+            Send(frame);
     }
 
     /// <returns>The problem with the frame; <see langword="null"/> if there is none.</returns>
@@ -263,7 +264,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (_server.Accepted.Admit(this) is { } full)
             return full;
         _welcomedAt = _server.Platform.Time.GetTimestamp();
-        Welcome(_server.Frames, hello);
+        Send(WriteWelcome(_server.Frames, hello));
         _server.Welcomed(hello.From, hello.Address);
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;
         _strangerTimer.Dispose();
@@ -272,15 +273,15 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
 
     /// <summary>
     /// Tells a client the cluster's fingerprint and incarnation. A server that is starting or has no data may learn
-    /// them later. Then it repeats the welcome before its next answer, which may name other members.
+    /// them later. Then it repeats the welcome in one piece with its next answer, which may name other members.
     /// </summary>
-    private void Welcome(FrameWriter frames, Hello hello)
+    private ReadOnlySpan<byte> WriteWelcome(FrameWriter frames, Hello hello)
     {
         var asks = hello is { From.Value: 0, Founding: 0 };
         var (founding, incarnation) = asks ? _server.NamedCluster : default;
         _provisionalCluster = asks && _server.Founding() == 0 ? (founding, incarnation) : null;
         var version = _server.Self.Versions.CommonWith(hello.Versions)!.Value;
-        Send(Hello.WriteWelcome(frames, version, founding, incarnation));
+        return Hello.WriteWelcome(frames, version, founding, incarnation);
     }
 
     private void Refuse(ReadOnlySpan<byte> frame, string logged)

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Wire;
 using Xunit;
@@ -25,6 +26,23 @@ public sealed class ConnectTests : IDisposable
         var next = channel.CallAsync(RpcWorld.Put(2), RpcWorld.Second, default);
         Assert.Equal(RpcOutcome.Refused, next.Now().Outcome);
         Assert.Equal(1, _world.Network.Dials);
+    }
+
+    /// <summary>The simulated network may let one write overtake another.</summary>
+    [Fact]
+    public void A_server_that_has_heard_of_its_cluster_tells_that_in_one_write_with_its_next_answer()
+    {
+        using var channel = _world.Channel();
+        var call = channel.CallAsync(RpcWorld.Put(1), RpcWorld.Second, default);
+        _world.Network.Deliver();
+        _world.Server.HeardCluster = (7, 1);
+
+        _world.Commands[0].Reply.Send(RpcWorld.Ok("done"));
+
+        var welcome = Hello.WriteWelcome(new(), ProtocolVersions.Supported.Newest, 7, 1).ToArray();
+        Assert.Equal(welcome, Assert.Single(_world.Connection.Inbound)[..welcome.Length]);
+        _world.Network.Deliver();
+        Assert.Equal(KvStatus.Ok, call.Now().Reply?.Status);
     }
 
     [Fact]

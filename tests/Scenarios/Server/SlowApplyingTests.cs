@@ -29,6 +29,30 @@ public sealed class SlowApplyingTests
     });
 
     [Fact]
+    public void A_slow_leader_whose_hand_over_has_failed_tries_again_after_one_pause() => Run(
+        async (rig, cluster) =>
+        {
+            var slow = cluster.Leader;
+            var fast = cluster.Servers.Last(server => server != slow);
+            using var leaderHold = ApplyHold.On(slow.Replica);
+            using var followerHold = ApplyHold.On(cluster.Follower.Replica);
+            var (from, to) = (cluster.HostOf(slow).Index, cluster.HostOf(fast).Index);
+            _ = LabCluster.OnAsync(slow, () => slow.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask());
+
+            // The leader has heard who is faster, but cannot reach that voter when it hands over.
+            await rig.SleepAsync(_timeout * 0.9);
+            rig.World.Network.Link(from, to).Refuses = true;
+            rig.World.Network.BreakConnections(from, to);
+            await rig.SleepAsync(_timeout * 3);
+            rig.World.Network.Link(from, to).Refuses = false;
+            Assert.Contains(rig.Lines, line => $"{line}".Contains("which is faster", StringComparison.Ordinal));
+            Assert.Same(slow, cluster.Leader);
+
+            await rig.UntilAsync(() => fast.Replica.Raft.Role == Role.Leader, _timeout * 11);
+        },
+        hasOwnHosts: true);
+
+    [Fact]
     public void Among_equally_slow_members_the_leader_stays_and_takes_only_renewals() => Run(async (rig, cluster) =>
     {
         var leader = cluster.Leader;
@@ -101,10 +125,11 @@ public sealed class SlowApplyingTests
         await rig.UntilAsync(() => slow.StateMachine.KeyCount == 100, _timeout * 10);
     });
 
-    private static void Run(Func<Rig, LabCluster, Task> test) => Rig.Run(async rig =>
+    private static void Run(Func<Rig, LabCluster, Task> test, bool hasOwnHosts = false) => Rig.Run(async rig =>
     {
         var cluster = new LabCluster(rig, 3)
         {
+            HasOwnHosts = hasOwnHosts,
             Configure = options => LabCluster.WithTimeout(
                 options with { Replica = options.Replica with { MaxLogBytes = MaxLogBytes, TrailingBytes = 2_000 } },
                 _timeout),

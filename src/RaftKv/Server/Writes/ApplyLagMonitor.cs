@@ -82,8 +82,10 @@ internal sealed class ApplyLagMonitor
     private async Task AskAsync(Member voter, Measurement measurement)
     {
         var status = await _channels.AskStatusAsync(voter, Raft.Options.MemberCallTimeout);
-        if (status is not null && status.Id == voter.Id && status.Applied >= measurement.Index)
-            measurement.Faster ??= (voter.Id, AgeOf(measurement));
+        if (status is null || status.Id != voter.Id || status.Applied < measurement.Index)
+            return;
+        measurement.ReportedAtAge ??= AgeOf(measurement);
+        measurement.Faster ??= (voter.Id, measurement.ReportedAtAge.Value);
     }
 
     private void HandOver(Measurement measurement, NodeId successor, TimeSpan age)
@@ -106,7 +108,10 @@ internal sealed class ApplyLagMonitor
         /// <summary>The age of the measurement when the voters were last asked.</summary>
         public TimeSpan AskedAtAge { get; set; }
 
-        /// <summary>The first voter that has reported the entry as applied, and the age at its report.</summary>
+        /// <summary>The age at the first report. The pause after a failed transfer does not make voters slow.</summary>
+        public TimeSpan? ReportedAtAge { get; set; }
+
+        /// <summary>A voter that has reported the entry as applied, and the age at the first report.</summary>
         public (NodeId Voter, TimeSpan Age)? Faster { get; set; }
     }
 }
