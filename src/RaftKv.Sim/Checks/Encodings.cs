@@ -26,6 +26,13 @@ internal static class Encodings
         Require(problem?.Text ?? Text(received!), Text(sent));
     }
 
+    /// <summary>The log does not mark the commands of the etcd API, but only they hide internal keys.</summary>
+    public static void CheckLogged(KvCommand logged)
+    {
+        var request = logged.Request with { IsOfEtcd = AllKeysRules.HasHidingRange(logged.Request) };
+        Check(logged with { Request = request, Parts = CommandParts.None });
+    }
+
     public static void Check(KvCommand sent, KvResult result)
     {
         Check(sent);

@@ -45,11 +45,24 @@ public sealed class QueuedQueryTests
         Assert.Equal(0, lab.Cluster.Leader.Node.Memory.BytesOf(MemoryUse.Requests));
     });
 
-    [Fact]
-    public void A_class_without_free_memory_still_answers_queries_with_short_arguments() => Run(1, async lab =>
+    [Theory]
+    [InlineData(400)]
+    [InlineData(ArgumentBytes)]
+    public void A_class_that_has_filled_the_memory_still_answers_all_queries(int bytes) => Run(1, async lab =>
     {
         foreach (var server in lab.Cluster.Servers)
             server.Node.Memory.Add(MemoryUse.Keys, MemoryBytes);
+
+        var results = await Task.WhenAll(Search(lab.Clerk, callers: 5, bytes, default));
+
+        Assert.All(results, length => Assert.Equal(bytes, length));
+    });
+
+    [Fact]
+    public void Queries_with_short_arguments_do_not_wait_for_the_memory_of_long_ones() => Run(1, async lab =>
+    {
+        foreach (var server in lab.Cluster.Servers)
+            server.Node.Memory.Add(MemoryUse.Requests, MemoryBytes);
 
         // The arguments are JSON, in which 180 bytes take 244, and 200 take 272.
         var shortQuery = Search(lab.Clerk, callers: 1, bytes: 180, default)[0];

@@ -22,7 +22,7 @@ internal sealed class ClassQueries(
     /// <summary>A query has its arguments twice: in its run or its topic, and in its latest attempt.</summary>
     private const int CopiesOfArguments = 2;
 
-    /// <summary>Arguments up to this length reserve no memory, so a class that has filled it still answers.</summary>
+    /// <summary>Arguments up to this length reserve no memory, so they never wait for longer ones.</summary>
     private const int ShortArgumentBytes = 256;
 
     /// <summary>The most queries before commands get their turn again.</summary>

@@ -36,11 +36,13 @@ internal sealed class ReadGate(
     /// <summary>Opens the scope of one read.</summary>
     public ReadScope Open(IClientFlow? client) => new(this, machine, memory, refusals, client);
 
-    /// <summary>Reserves memory for the request of a read that waits.</summary>
+    /// <summary>Reserves memory for the request of a read that waits. Even a full node takes a few.</summary>
     /// <returns><see langword="null"/> if the node lacks that memory.</returns>
     public MemoryHold? TryReserve(long bytes)
     {
         var hold = new MemoryHold(memory, MemoryUse.Requests);
+        if (memory.BytesOf(MemoryUse.Requests) < MemoryAccount.SmallBytes)
+            hold.Resize(bytes);
         return hold.TryResize(bytes) ? hold : null;
     }
 

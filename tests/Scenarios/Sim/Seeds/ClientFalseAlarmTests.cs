@@ -1,8 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Sim;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Clients.Etcd;
@@ -116,6 +118,21 @@ public sealed class ClientFalseAlarmTests
             await client.EndAsync(call, settings.ElectionTimeout);
             back.Release();
         }
+    }
+
+    [Fact]
+    public void A_logged_command_of_an_etcd_user_that_covers_all_keys_arrives_as_it_was_sent()
+    {
+        var deletion = new KvRequest(KvOperation.DeleteRange, KvKey.Empty)
+        {
+            Range = new KvScan().WithoutInternalKeys(),
+            Forbidden = [KvScan.Of("secret")],
+        };
+        var command = new KvCommand(deletion, new ClientId(1), new RequestId(1), new RequestId(1));
+        var logged = KvCommandCodec.Decode(KvCommandCodec.Encode(command with { Limits = KvLimits.Default }));
+
+        Assert.Throws<InvariantViolationException>(() => Encodings.Check(logged));
+        Encodings.CheckLogged(logged);
     }
 
     private static (ScenarioRun Run, SimCluster Cluster) Create(SeedConfiguration settings)
