@@ -344,7 +344,8 @@ internal sealed class Machine
                 return;
             }
 
-            if (Host.IsPaused || snapshot is { IsOpen: true })
+            // A node that has not begun to serve first removes its unfinished files, which takes as long as its disk.
+            if (Host.IsPaused || Node is null || snapshot is { IsOpen: true })
             {
                 RequireExit(error, snapshot);
                 return;

@@ -135,6 +135,21 @@ public sealed class ClientFalseAlarmTests
         Encodings.CheckLogged(logged);
     }
 
+    [Fact]
+    public void A_first_start_that_fails_may_wait_for_a_hanging_disk_before_it_exits()
+    {
+        var (run, cluster) = Create(_plain);
+        var disk = cluster.Hosts[0].DiskFaults;
+        disk.NextFlushFails = true;
+        disk.Reported += () => disk.HangsUntilTicks = (run.World.Now + (_plain.ElectionTimeout * 3)).Ticks;
+
+        Start(run, cluster);
+
+        Assert.Null(run.World.Failure);
+        Assert.NotEqual(0, disk.HangsUntilTicks);
+        Assert.NotNull(cluster.Machines[0].Node);
+    }
+
     private static (ScenarioRun Run, SimCluster Cluster) Create(SeedConfiguration settings)
     {
         var run = new ScenarioRun(Schedule.Of(1) with { Settings = settings }, false, false, escapes: null);
