@@ -31,13 +31,13 @@ internal sealed class ExitMemory(
     public long BytesOf(MemoryUse use) => account.BytesOf(use) - (use == MemoryUse.Answers ? _longBytes : 0);
 
     /// <summary>Whether the node as a whole can spare the memory.</summary>
-    /// <remarks>
-    /// A slow client keeps its responses, but a request frees its memory by itself. So responses leave twice as much of
-    /// the memory for small work as they take of it.
-    /// </remarks>
     public bool NodeHasMemory(long bytes) => bytes <= MemoryAccount.SmallBytes
-        ? bytes + (2 * BytesTakenFromSmallWork) <= account.FreeBytesForWork(isSmall: true)
+        ? FitsBesideSmallWork(bytes)
         : bytes <= account.FreeBytesForWork(isSmall: false);
+
+    /// <summary>A built page cannot wait any more, so it counts as small work unless the heap is full.</summary>
+    public bool NodeHasMemoryForPage(long bytes) =>
+        account.IsHeapFull ? NodeHasMemory(bytes) : FitsBesideSmallWork(bytes);
 
     /// <summary>Like <see cref="NodeHasMemory"/>, but leaves the memory for small work to other connections.</summary>
     public bool NodeHasMemoryForFurther(long bytes) => NodeHasMemory(bytes) && bytes <= account.UnreservedBytes;
@@ -75,6 +75,13 @@ internal sealed class ExitMemory(
         refusals.Add(RefusalCause.AnswerMemory);
         return EtcdException.TooManyRequests();
     }
+
+    /// <summary>
+    /// A slow client keeps its responses, but a request frees its memory by itself. So responses leave twice as much of
+    /// the memory for small work as they take of it.
+    /// </summary>
+    private bool FitsBesideSmallWork(long bytes) =>
+        bytes + (2 * BytesTakenFromSmallWork) <= account.FreeBytesForWork(isSmall: true);
 
     private EtcdException RefuseSize(long bytes)
     {

@@ -99,7 +99,7 @@ internal sealed class ExitQueue : IDisposable
 
     /// <summary>Decides whether an answer of one page may be larger than its estimate.</summary>
     public EtcdException? RefusalOfGrowth(Reservation reservation, long growth) =>
-        Used - reservation.Bytes < _limit && Memory.NodeHasMemory(growth) ? null : Memory.Refuse();
+        Used - reservation.Bytes < _limit && Memory.NodeHasMemoryForPage(growth) ? null : Memory.Refuse();
 
     /// <summary>Decides whether a stream may send a response that it has built without a reservation.</summary>
     public EtcdException? RefusalOfUnreserved(Reservation reservation, long bytes)

@@ -68,6 +68,9 @@ internal static partial class SweepReport
             + "the checker's budget or the CPU limit.",
         { IsInterrupted: true } =>
             $"UNDECIDED: interrupted; {Count(sweep.Unrun, "seed")} did not run, the other {sweep.Seeds} passed.",
+        { MissingShards.Count: > 0 } =>
+            $"UNDECIDED: there is no result of shard {string.Join(" and ", sweep.MissingShards)}; the other "
+            + $"{Count(sweep.Seeds, "seed")} passed.",
         { Unrun: > 0 } =>
             $"UNDECIDED: {Count(sweep.Unrun, "seed")} did not run within the time limit; the other {sweep.Seeds} "
             + "passed.",

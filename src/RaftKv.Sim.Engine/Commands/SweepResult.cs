@@ -34,6 +34,10 @@ internal sealed record SweepResult
     /// <summary>How many of the requested seeds did not run.</summary>
     public required ulong Unrun { get; init; }
 
+    /// <summary>The shards whose results a merge has not got.</summary>
+    [JsonIgnore]
+    public IReadOnlyList<string> MissingShards { get; init; } = [];
+
     public required bool IsInterrupted { get; init; }
     public required long Operations { get; init; }
     public required long UnknownOperations { get; init; }
@@ -112,6 +116,7 @@ internal sealed record SweepResult
             Undecided = shards.Sum(shard => shard.Undecided),
             Unrun = shards.Select(shard => shard.Unrun).Concat(missing.Select(shard => shard.SeedsIn(first.Range)))
                 .Aggregate(0UL, (sum, unrun) => sum + unrun),
+            MissingShards = [.. missing.Select(shard => $"{shard}")],
             IsInterrupted = shards.Any(shard => shard.IsInterrupted),
             Operations = shards.Sum(shard => shard.Operations),
             UnknownOperations = shards.Sum(shard => shard.UnknownOperations),

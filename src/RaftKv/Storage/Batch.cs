@@ -34,26 +34,25 @@ internal sealed class Batch
         group.Append(write);
     }
 
-    /// <summary>Fills in the header.</summary>
+    /// <summary>Ends the body, and fills in the header.</summary>
     /// <returns>The bytes to write; valid until <see cref="Clear"/>.</returns>
-    public ReadOnlyMemory<byte> Seal(long number, long offset, uint previous, uint segmentChecksum, out uint checksum)
+    public BatchBuffer Seal(long number, long offset, uint previous, uint segmentChecksum, out uint checksum)
     {
-        var endingBytes = (int)(Bytes - _bytes.WrittenCount);
-        BatchHeader.EndBody(_bytes.GetSpan(endingBytes)[..endingBytes]);
-        _bytes.Advance(endingBytes);
-        var bytes = _bytes.Written;
-        var body = bytes.Span[BatchHeader.Bytes..];
-        var header = new BatchHeader(body.Length, Crc32C.Append(0, body), number, offset, previous);
-        checksum = header.Write(bytes.Span, segmentChecksum);
-        return bytes;
+        BatchHeader.EndBody(_bytes.Take((int)(Bytes - _bytes.WrittenCount)));
+        var bodyChecksum = Crc32C.Append(0, _bytes[0].Span[BatchHeader.Bytes..]);
+        for (var chunk = 1; chunk < _bytes.Chunks; chunk++)
+            bodyChecksum = Crc32C.Append(bodyChecksum, _bytes[chunk].Span);
+        var bodyBytes = checked((int)(_bytes.WrittenCount - BatchHeader.Bytes));
+        var header = new BatchHeader(bodyBytes, bodyChecksum, number, offset, previous);
+        checksum = header.Write(_bytes[0].Span, segmentChecksum);
+        return _bytes;
     }
 
     /// <summary>Empties the batch.</summary>
     public void Clear()
     {
         _bytes.Clear();
-        _bytes.GetSpan(BatchHeader.Bytes)[..BatchHeader.Bytes].Clear();
-        _bytes.Advance(BatchHeader.Bytes);
+        _bytes.Take(BatchHeader.Bytes).Clear();
         Groups.Clear();
     }
 }

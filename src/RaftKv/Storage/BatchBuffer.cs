@@ -4,59 +4,79 @@ using RaftKv.Consensus;
 namespace RaftKv.Storage;
 
 /// <summary>
-/// The bytes of a batch. Large arrays come from the pool. Otherwise batches of large values would create several times
-/// their size as garbage.
+/// The bytes of a batch, in chunks. One array for a burst of long values would take twice their size, in one piece that
+/// a small heap may not have. The first chunk stays for the next batch, and further ones come from the pool.
 /// </summary>
-internal sealed class BatchBuffer : IBufferWriter<byte>
+internal sealed class BatchBuffer
 {
-    private const int RetainedBytes = 4 << 20;
+    private const int ChunkBytes = 1 << 20;
+
+    private readonly List<ArraySegment<byte>> _fullChunks = [];
     private byte[] _bytes = [];
-    private bool _isRented;
+    private int _used;
     private BufferUse _use;
 
     /// <summary>The number of bytes written.</summary>
-    public int WrittenCount { get; private set; }
+    public long WrittenCount { get; private set; }
 
-    /// <summary>The bytes written so far. Valid until the next write or <see cref="Clear"/>.</summary>
-    public Memory<byte> Written => _bytes.AsMemory(0, WrittenCount);
+    public int Chunks => _fullChunks.Count + 1;
 
-    /// <inheritdoc/>
-    public void Advance(int count) => WrittenCount += count;
+    /// <summary>The bytes of a chunk. Valid until the next write or <see cref="Clear"/>.</summary>
+    public Memory<byte> this[int chunk] => chunk < _fullChunks.Count ? _fullChunks[chunk] : _bytes.AsMemory(0, _used);
 
-    /// <inheritdoc/>
-    public Memory<byte> GetMemory(int sizeHint = 0)
+    /// <summary>Adds bytes that lie in one chunk, and returns them for the caller to fill.</summary>
+    public Span<byte> Take(int count)
     {
-        Reserve(Math.Max(sizeHint, 1));
-        return _bytes.AsMemory(WrittenCount);
+        Reserve(count);
+        _used += count;
+        WrittenCount += count;
+        return _bytes.AsSpan(_used - count, count);
     }
 
-    /// <inheritdoc/>
-    public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
+    /// <summary>Adds any number of bytes.</summary>
+    public void Write(ReadOnlySpan<byte> bytes)
+    {
+        while (!bytes.IsEmpty)
+        {
+            var room = _used < ChunkBytes ? ChunkBytes - _used : ChunkBytes;
+            var count = Math.Min(bytes.Length, room);
+            bytes[..count].CopyTo(Take(count));
+            bytes = bytes[count..];
+        }
+    }
 
-    /// <summary>Empties the buffer. Returns an unusually large array to the pool.</summary>
+    /// <summary>Empties the buffer, and keeps only its first chunk.</summary>
     public void Clear()
     {
-        if (_use.IsOversized(_bytes.Length, WrittenCount) || _bytes.Length > RetainedBytes)
-            Replace([], isRented: false);
+        if (_fullChunks.Count > 0)
+            ReturnFurtherChunks();
+        if (_use.IsOversized(_bytes.Length, (int)Math.Min(WrittenCount, ChunkBytes)))
+            _bytes = [];
+        _used = 0;
         WrittenCount = 0;
     }
 
-    private void Reserve(int bytes)
+    private void Reserve(int count)
     {
-        var wanted = checked(WrittenCount + bytes);
-        if (wanted <= _bytes.Length)
-            return;
-        var length = (int)Math.Min(Math.Max(wanted, Math.Max(512, 2L * _bytes.Length)), Array.MaxLength);
-        var isRented = length > RetainedBytes;
-        var larger = isRented ? ArrayPool<byte>.Shared.Rent(length) : new byte[length];
-        Written.CopyTo(larger);
-        Replace(larger, isRented);
+        var wanted = _used + count;
+        if (wanted > ChunkBytes)
+        {
+            _fullChunks.Add(new ArraySegment<byte>(_bytes, 0, _used));
+            _bytes = ArrayPool<byte>.Shared.Rent(ChunkBytes);
+            _used = 0;
+        }
+        else if (wanted > _bytes.Length)
+        {
+            Array.Resize(ref _bytes, Math.Clamp(Math.Max(wanted, 2 * _bytes.Length), 512, ChunkBytes));
+        }
     }
 
-    private void Replace(byte[] bytes, bool isRented)
+    private void ReturnFurtherChunks()
     {
-        if (_isRented)
-            ArrayPool<byte>.Shared.Return(_bytes);
-        (_bytes, _isRented) = (bytes, isRented);
+        ArrayPool<byte>.Shared.Return(_bytes);
+        foreach (var chunk in _fullChunks.Skip(1))
+            ArrayPool<byte>.Shared.Return(chunk.Array!);
+        _bytes = _fullChunks[0].Array!;
+        _fullChunks.Clear();
     }
 }

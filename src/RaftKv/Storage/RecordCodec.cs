@@ -97,12 +97,11 @@ internal static class RecordCodec
 
     private static void Encode(in LogEntry entry, BatchBuffer output)
     {
-        var bytes = output.GetSpan(EntryHeaderBytes + entry.Data.Length);
+        var bytes = output.Take(EntryHeaderBytes);
         BinaryPrimitives.WriteInt64LittleEndian(bytes, entry.Term.Value);
         bytes[8] = (byte)entry.Kind;
         BinaryPrimitives.WriteInt32LittleEndian(bytes[9..], entry.Data.Length);
-        entry.Data.Span.CopyTo(bytes[EntryHeaderBytes..]);
-        output.Advance(EntryHeaderBytes + entry.Data.Length);
+        output.Write(entry.Data.Span);
     }
 
     private static bool TryDecodeEntries(
@@ -129,10 +128,9 @@ internal static class RecordCodec
 
     private static Span<byte> Start(GroupId group, StorageWriteKind kind, int bytes, BatchBuffer output)
     {
-        var span = output.GetSpan(HeaderBytes + bytes)[..(HeaderBytes + bytes)];
+        var span = output.Take(HeaderBytes + bytes);
         span[0] = (byte)kind;
         BinaryPrimitives.WriteInt32LittleEndian(span[1..], group.Value);
-        output.Advance(HeaderBytes + bytes);
         return span[HeaderBytes..];
     }
 

@@ -18,8 +18,12 @@ internal sealed class SegmentWriter(IDiskFile file, long length, uint checksum, 
     public uint Append(Batch batch, long number, uint previous)
     {
         var bytes = batch.Seal(number, _offset, previous, checksum, out var batchChecksum);
-        file.Write(_offset, bytes);
-        _offset += bytes.Length;
+        for (var chunk = 0; chunk < bytes.Chunks; chunk++)
+        {
+            file.Write(_offset, bytes[chunk]);
+            _offset += bytes[chunk].Length;
+        }
+
         return batchChecksum;
     }
 

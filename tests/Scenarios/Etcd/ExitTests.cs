@@ -107,6 +107,18 @@ public sealed class ExitTests
     });
 
     [Fact]
+    public void A_page_is_served_while_large_calls_are_refused() => Run(async member =>
+    {
+        await member.FillAsync("page", keys: 500, valueBytes: 200);
+        var account = member.Services.Memory;
+        account.Add(MemoryUse.Connections, account.FreeBytesForWork(isSmall: false));
+
+        var page = await member.CallAsync(Below("page"));
+
+        Assert.Equal(500, ((RangeResponse)Assert.Single(page.Responses)).Kvs.Count);
+    });
+
+    [Fact]
     public void Room_that_becomes_free_goes_to_the_waiter_and_not_to_a_newcomer() => Run(async member =>
     {
         var queue = member.Services.Answers;

@@ -29,6 +29,24 @@ public sealed class SlowApplyingTests
     });
 
     [Fact]
+    public void A_slow_leader_hands_over_to_a_voter_although_a_learner_is_faster() => Run(async (rig, cluster) =>
+    {
+        var slow = cluster.Leader;
+        var voter = cluster.Servers.Last(server => server != slow);
+        await slow.Replica.ChangeMembershipAsync([new(MemberChangeKind.Demote, cluster.Follower.Replica.Raft.Id)]);
+        await rig.SleepAsync(_timeout);
+        using var leaderHold = ApplyHold.On(slow.Replica);
+
+        using (ApplyHold.On(voter.Replica))
+        {
+            _ = slow.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask();
+            await rig.SleepAsync(_timeout * 0.9);
+        }
+
+        await rig.UntilAsync(() => voter.Replica.Raft.Role == Role.Leader, _timeout * 4);
+    });
+
+    [Fact]
     public void A_slow_leader_whose_hand_over_has_failed_tries_again_after_one_pause() => Run(
         async (rig, cluster) =>
         {

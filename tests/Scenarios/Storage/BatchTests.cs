@@ -22,8 +22,39 @@ public sealed class BatchTests
         {
             for (var i = 1; i <= 16; i++)
                 batch.Add(group, new(i, StorageWriteKind.Append) { Entries = new[] { _entry } });
-            Assert.Equal(16 << 20, batch.Seal(1, 0, 0, 0, out _).Length & ~0xFFFFF);
+            Assert.Equal(16 << 20, batch.Seal(1, 0, 0, 0, out _).WrittenCount & ~0xFFFFF);
             batch.Clear();
+        }
+    }
+
+    [Fact]
+    public void A_batch_of_large_values_needs_no_large_array()
+    {
+        var (batch, group) = (new Batch(), new GroupLog(GroupId.First));
+        batch.Add(group, new(1, StorageWriteKind.Append) { Entries = Enumerable.Repeat(_entry, 8).ToArray() });
+
+        var bytes = batch.Seal(1, 0, 0, 0, out _);
+
+        Assert.All(Enumerable.Range(0, bytes.Chunks), chunk => Assert.InRange(bytes[chunk].Length, 1, 1 << 20));
+    }
+
+    /// <summary>The first entry ends shortly before, at and after the end of the first chunk.</summary>
+    [Fact]
+    public async Task Entries_survive_a_restart_wherever_the_chunks_of_their_batch_end()
+    {
+        for (var length = (1 << 20) - 100; length < (1 << 20) - 40; length += 5)
+        {
+            var bench = new StorageBench(new StorageOptions { SegmentBytes = 64 * 1024 });
+            await bench.OpenAsync();
+            bench.WriteTerm(1);
+            bench.WriteEntries(1, length, 3, 1 << 21);
+            await bench.FlushAsync();
+            bench.WriteEntries(4, 10);
+            await bench.FlushAsync();
+
+            var entries = (await bench.OpenAsync()).State.Entries;
+
+            Assert.Equal([length, 3, 1 << 21, 10], entries.Select(entry => entry.Data.Length));
         }
     }
 
@@ -41,11 +72,11 @@ public sealed class BatchTests
         var buffer = new BatchBuffer();
         var entries = new[] { StorageBench.Entry(1, new(1), 10), StorageBench.Entry(2, new(1), 10) };
         RecordCodec.Encode(GroupId.First, new(0, StorageWriteKind.Append) { Entries = entries }, buffer);
-        Assert.True(CanRead(buffer.Written.Span));
+        Assert.True(CanRead(buffer[0].Span));
 
-        BinaryPrimitives.WriteInt32LittleEndian(buffer.Written.Span[offset..], number);
+        BinaryPrimitives.WriteInt32LittleEndian(buffer[0].Span[offset..], number);
 
-        Assert.False(CanRead(buffer.Written.Span));
+        Assert.False(CanRead(buffer[0].Span));
 
         static bool CanRead(ReadOnlySpan<byte> bytes) => RecordCodec.TryDecode(ref bytes, out _, out _);
     }
@@ -56,10 +87,7 @@ public sealed class BatchTests
         var buffer = new BatchBuffer();
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var i = 0; i < 1000; i++)
-        {
-            buffer.GetMemory(100);
-            buffer.Advance(100);
-        }
+            buffer.Take(100);
 
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, 5 * buffer.WrittenCount);
     }

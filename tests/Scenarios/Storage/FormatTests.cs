@@ -36,7 +36,7 @@ public sealed class FormatTests
         foreach (var write in writes)
             RecordCodec.Encode(new GroupId(vote), write, bytes);
 
-        ReadOnlySpan<byte> input = bytes.Written.Span;
+        ReadOnlySpan<byte> input = bytes[0].Span;
         foreach (var write in writes)
         {
             Assert.True(RecordCodec.TryDecode(ref input, out var group, out var read));

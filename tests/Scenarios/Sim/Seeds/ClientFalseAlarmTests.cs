@@ -141,12 +141,17 @@ public sealed class ClientFalseAlarmTests
         var (run, cluster) = Create(_plain);
         var disk = cluster.Hosts[0].DiskFaults;
         disk.NextFlushFails = true;
-        disk.Reported += () => disk.HangsUntilTicks = (run.World.Now + (_plain.ElectionTimeout * 3)).Ticks;
+        var errors = 0;
+        disk.Reported += () =>
+        {
+            errors++;
+            disk.HangsUntilTicks = (run.World.Now + (_plain.ElectionTimeout * 3)).Ticks;
+        };
 
         Start(run, cluster);
 
         Assert.Null(run.World.Failure);
-        Assert.NotEqual(0, disk.HangsUntilTicks);
+        Assert.Equal(1, errors);
         Assert.NotNull(cluster.Machines[0].Node);
     }
 

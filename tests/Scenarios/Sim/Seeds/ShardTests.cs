@@ -27,6 +27,7 @@ public sealed class ShardTests : IDisposable
                 CpuSeconds = 0,
                 WallSeconds = 0,
                 Findings = [],
+                MissingShards = whole.MissingShards,
                 Situations = whole.Situations,
                 Faults = whole.Faults,
             });
@@ -45,6 +46,9 @@ public sealed class ShardTests : IDisposable
 
         Assert.Equal((3L, 1UL), (merged.Seeds, merged.Unrun));
         Assert.NotEqual(RaftKv.Sim.SeedVerdict.Passed, merged.Verdict);
+        using var output = new StringWriter();
+        SimCommandLine.Run(["merge", .. files], output, TextWriter.Null);
+        Assert.Contains("there is no result of shard 1/3", output.ToString(), StringComparison.Ordinal);
         using var error = new StringWriter();
         Assert.Equal(
             ExitCode.WrongUsage, SimCommandLine.Run(["merge", files[0], files[0]], TextWriter.Null, error));
