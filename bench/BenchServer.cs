@@ -10,6 +10,8 @@ namespace RaftKv.Bench;
 /// <summary>A cluster of one server, with its disk in memory, and a client that has a session.</summary>
 internal sealed class BenchServer : INetwork, IEntropy, IDisposable
 {
+    private const int CallsAtOnce = 64;
+
     private static readonly Member _self = new(new NodeId(1), "bench:1", MemberRole.Voter);
 
     private readonly KvOptions _options;
@@ -27,9 +29,6 @@ internal sealed class BenchServer : INetwork, IEntropy, IDisposable
         _platform = new NodePlatform(Loop, _timers, this, Disk, this, NullLoggerFactory.Instance);
         _server = Start(FirstStart.Founds(new Configuration([_self])));
     }
-
-    /// <summary>The number of concurrent calls.</summary>
-    public int CallsAtOnce { get; init; } = 64;
 
     public BenchLoop Loop { get; } = new();
 
@@ -120,7 +119,7 @@ internal sealed class BenchServer : INetwork, IEntropy, IDisposable
                 var own = request(next++);
                 var id = ++_request;
                 // Requests from before the window have been answered. A Clerk acknowledges them, too.
-                var acknowledged = id > first + (ulong)CallsAtOnce ? id - (ulong)CallsAtOnce : first;
+                var acknowledged = id > first + CallsAtOnce ? id - CallsAtOnce : first;
                 var reply = await _server.ExecuteAsync(new(own, _client, new(id), new(acknowledged)));
                 if (reply.Status != KvStatus.Ok)
                     throw new InvalidOperationException($"{own}: {reply.Status}, {reply.Detail}");

@@ -4,18 +4,11 @@ using RaftKv.Platform;
 namespace RaftKv.Bench;
 
 /// <summary>
-/// A disk in memory that counts the written bytes, except the zeros that extend a file. It uses native memory, because
-/// the garbage collector does not see the files on a real disk either.
+/// A disk in native memory, because the garbage collector does not see the files on a real disk either.
 /// </summary>
 internal sealed class MemoryDisk : IDisk, IDisposable
 {
     private readonly SortedDictionary<string, MemoryFile> _files = new(StringComparer.Ordinal);
-
-    /// <summary>Bytes written so far.</summary>
-    public long WrittenBytes { get; private set; }
-
-    /// <summary>Bytes written so far to files that became or will become snapshots.</summary>
-    public long SnapshotBytes { get; private set; }
 
     /// <inheritdoc/>
     public ValueTask<IReadOnlyList<string>> ListAsync() => new([.. _files.Keys]);
@@ -24,7 +17,7 @@ internal sealed class MemoryDisk : IDisk, IDisposable
     public ValueTask<IDiskFile> OpenAsync(string name)
     {
         if (!_files.TryGetValue(name, out var file))
-            _files.Add(name, file = new MemoryFile(this, name.StartsWith("snapshot", StringComparison.Ordinal)));
+            _files.Add(name, file = new MemoryFile(this));
         return new(file);
     }
 
@@ -55,7 +48,7 @@ internal sealed class MemoryDisk : IDisk, IDisposable
             file.SetLength(0);
     }
 
-    private sealed unsafe class MemoryFile(MemoryDisk disk, bool isSnapshot) : IDiskFile
+    private sealed unsafe class MemoryFile(MemoryDisk disk) : IDiskFile
     {
         private const int BlockBytes = 1 << 16;
 
@@ -84,9 +77,6 @@ internal sealed class MemoryDisk : IDisk, IDisposable
 
         public void Write(long offset, ReadOnlyMemory<byte> data)
         {
-            disk.WrittenBytes += data.Length;
-            if (isSnapshot)
-                disk.SnapshotBytes += data.Length;
             if (offset + data.Length > Length)
                 SetLength(offset + data.Length);
             while (!data.IsEmpty)

@@ -6,8 +6,6 @@ const string Usage = """
     Usage: core [SECONDS]     three consensus cores in memory, 64-byte entries
            turns [KEYS]       for how long each operation holds a server's loop, with 3,000,000 keys
            waiters ENDPOINTS  the gets of a Clerk of a running store, while 10,000 of its callers wait for 50 locks
-           disk [MEGABYTES]   bytes written to disk for a new byte, in a store of 300 MB
-           snapshot [MEGABYTES]  bytes written and sent after 1 % of a store of 1,024 MB has changed
            groups [NUMBER]    three nodes with 100 groups on sockets and files: a start, idle, busy, a restart
            class [SECONDS]    commands of a replicated class against puts, in turns of 2 s on three servers
            class-state [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
@@ -15,7 +13,6 @@ const string Usage = """
            large PROGRAM [MEGABYTES]  a store of 1,024 MB in a process that may use a quarter of it
            full PROGRAM serve|etcd [MIB[:KEYS]...]  fills three members with so much memory, and operates them
                                      The default is 1024:1000000 600 300. Without KEYS, it writes until they refuse
-           traces PROGRAM     puts per second when 0.1 %, 1 % and all of them are traced
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
                                      and parts (leader, single, follower, failover, kubernetes)
@@ -69,12 +66,6 @@ if (args is ["waiters", var endpoints])
     return 0;
 }
 
-if (args is ["traces", var traced])
-{
-    await TraceBench.RunAsync(traced, rounds: 50);
-    return 0;
-}
-
 if (args is ["large", var node, .. var size] && size.Length <= 1)
 {
     await LargeStoreBench.RunAsync(node, size is [var mb] ? int.Parse(mb, CultureInfo.InvariantCulture) : 1024);
@@ -103,12 +94,6 @@ switch (args[0])
         return 0;
     case "turns":
         TurnBench.Run(number > 0 ? (int)number : 3_000_000);
-        return 0;
-    case "disk":
-        DiskBench.Run(number > 0 ? (int)number : 300);
-        return 0;
-    case "snapshot":
-        SnapshotBench.Run(number > 0 ? (int)number : 1024);
         return 0;
     case "class":
         await ClassBench.RunAsync(TimeSpan.FromSeconds(number > 0 ? number : 2));

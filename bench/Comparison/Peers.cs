@@ -30,8 +30,7 @@ internal sealed record Peer(string Name, Action<ServerGroup, int[]> Start, Func<
 
     /// <summary>Three nodes of RaftKv, with its own protocol.</summary>
     /// <param name="program">The program of a node.</param>
-    /// <param name="traceEvery">See <see cref="ClerkOptions.TraceEvery"/>.</param>
-    public static Peer RaftKv(string program, int traceEvery = 1) => new(
+    public static Peer RaftKv(string program) => new(
         "RaftKv",
         (servers, ports) =>
         {
@@ -42,7 +41,6 @@ internal sealed record Peer(string Name, Action<ServerGroup, int[]> Start, Func<
         {
             Endpoints = [.. ports[..3].Select(At)],
             ClusterId = RaftKvClient.DefaultClusterId,
-            TraceEvery = traceEvery,
         }))
     {
         PrepareAsync = async (servers, ports) =>

@@ -21,7 +21,10 @@ internal sealed record Sizes
     /// <summary>The most bytes of entries that a group writes again, so that old segments can be deleted.</summary>
     public int MovedBytes { get; init; } = 1 << 20;
 
-    /// <summary>The most bytes per flush of a snapshot or a blank segment, because the log may wait.</summary>
+    /// <summary>
+    /// The most bytes per flush of a snapshot or a blank segment, because the log may wait. The log itself writes so
+    /// much at a time.
+    /// </summary>
     public int UnflushedBytes { get; init; } = 1 << 20;
 
     /// <summary>A store gives its disk back by itself only if it has shrunk by more than this.</summary>

@@ -12,9 +12,14 @@ internal sealed class Batch
     /// <summary>The length of an empty batch.</summary>
     public const int ClosingBytes = BatchHeader.Bytes + BatchHeader.Alignment;
 
-    private readonly BatchBuffer _bytes = new();
+    private readonly BatchBuffer _bytes;
 
-    public Batch() => Clear();
+    /// <param name="chunkBytes">The most bytes of one write.</param>
+    public Batch(int chunkBytes = BatchBuffer.DefaultChunkBytes)
+    {
+        _bytes = new BatchBuffer(chunkBytes);
+        Clear();
+    }
 
     /// <summary>Whether there is nothing to write.</summary>
     public bool IsEmpty => _bytes.WrittenCount == BatchHeader.Bytes;

@@ -7,10 +7,15 @@ namespace RaftKv.Storage;
 /// The bytes of a batch, in chunks. One array for a burst of long values would take twice their size, in one piece that
 /// a small heap may not have. The first chunk stays for the next batch, and further ones come from the pool.
 /// </summary>
-internal sealed class BatchBuffer
+/// <param name="chunkBytes">The most bytes of a chunk.</param>
+internal sealed class BatchBuffer(int chunkBytes = BatchBuffer.DefaultChunkBytes)
 {
-    private const int ChunkBytes = 1 << 20;
+    public const int DefaultChunkBytes = 1 << 20;
 
+    /// <summary>Room for any header.</summary>
+    private const int LeastBytes = 512;
+
+    private readonly int _chunkBytes = Math.Max(chunkBytes, LeastBytes);
     private readonly List<ArraySegment<byte>> _fullChunks = [];
     private byte[] _bytes = [];
     private int _used;
@@ -38,7 +43,7 @@ internal sealed class BatchBuffer
     {
         while (!bytes.IsEmpty)
         {
-            var room = _used < ChunkBytes ? ChunkBytes - _used : ChunkBytes;
+            var room = _used < _chunkBytes ? _chunkBytes - _used : _chunkBytes;
             var count = Math.Min(bytes.Length, room);
             bytes[..count].CopyTo(Take(count));
             bytes = bytes[count..];
@@ -50,7 +55,7 @@ internal sealed class BatchBuffer
     {
         if (_fullChunks.Count > 0)
             ReturnFurtherChunks();
-        if (_use.IsOversized(_bytes.Length, (int)Math.Min(WrittenCount, ChunkBytes)))
+        if (_use.IsOversized(_bytes.Length, (int)Math.Min(WrittenCount, _chunkBytes)))
             _bytes = [];
         _used = 0;
         WrittenCount = 0;
@@ -59,15 +64,15 @@ internal sealed class BatchBuffer
     private void Reserve(int count)
     {
         var wanted = _used + count;
-        if (wanted > ChunkBytes)
+        if (wanted > _chunkBytes)
         {
             _fullChunks.Add(new ArraySegment<byte>(_bytes, 0, _used));
-            _bytes = ArrayPool<byte>.Shared.Rent(ChunkBytes);
+            _bytes = ArrayPool<byte>.Shared.Rent(_chunkBytes);
             _used = 0;
         }
         else if (wanted > _bytes.Length)
         {
-            Array.Resize(ref _bytes, Math.Clamp(Math.Max(wanted, 2 * _bytes.Length), 512, ChunkBytes));
+            Array.Resize(ref _bytes, Math.Clamp(Math.Max(wanted, 2 * _bytes.Length), LeastBytes, _chunkBytes));
         }
     }
 

@@ -17,9 +17,9 @@ internal sealed class WriteAheadLog
     private readonly SegmentList _segments;
     private readonly SortedDictionary<GroupId, GroupLog> _groups = [];
     private SegmentWriter _tail;
-    private Batch _filling = new();
+    private Batch _filling;
     // The batch that is being flushed, or was flushed last. It is reused.
-    private Batch _flushed = new();
+    private Batch _flushed;
     private Task _flush = Task.CompletedTask;
     private bool _isFlushPlanned;
     private long _lastBatch;
@@ -32,6 +32,8 @@ internal sealed class WriteAheadLog
     {
         (_disk, _options, _identity, _tail) = (disk, options, identity, tail);
         (_segments, _lastBatch, _lastChecksum) = (recovery.Segments, recovery.LastBatch, recovery.LastChecksum);
+        _filling = new Batch(options.Sizes.UnflushedBytes);
+        _flushed = new Batch(options.Sizes.UnflushedBytes);
         foreach (var (id, replay) in recovery.Groups)
             _groups.Add(id, replay.Log);
     }
