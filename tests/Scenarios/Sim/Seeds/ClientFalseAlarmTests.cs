@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
@@ -138,21 +139,11 @@ public sealed class ClientFalseAlarmTests
     [Fact]
     public void A_first_start_that_fails_may_wait_for_a_hanging_disk_before_it_exits()
     {
-        var (run, cluster) = Create(_plain);
-        var disk = cluster.Hosts[0].DiskFaults;
-        disk.NextFlushFails = true;
-        var errors = 0;
-        disk.Reported += () =>
-        {
-            errors++;
-            disk.HangsUntilTicks = (run.World.Now + (_plain.ElectionTimeout * 3)).Ticks;
-        };
+        var path = Path.Combine(Repository.Root, "tests/Scenarios/Sim/Seeds/first-start-on-hanging-disk.json");
 
-        Start(run, cluster);
+        var result = ScheduleFile.Read(path, ClusterScenario.Instance).Schedule.Run();
 
-        Assert.Null(run.World.Failure);
-        Assert.Equal(1, errors);
-        Assert.NotNull(cluster.Machines[0].Node);
+        Assert.Null(result.Violation);
     }
 
     private static (ScenarioRun Run, SimCluster Cluster) Create(SeedConfiguration settings)
