@@ -1,6 +1,6 @@
 namespace RaftKv.Sim.Commands;
 
-/// <summary>What the summary of a sweep says about the rare situations that its scenario looks for.</summary>
+/// <summary>Chooses how much the summary of a sweep says about its rare situations.</summary>
 internal enum SituationDetail
 {
     None,

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
 
-/// <summary>What a node tells its operator and its clients: status, metrics, referrals and log.</summary>
+/// <summary>A node reports its state truthfully: in its status, metrics, referrals and log.</summary>
 public sealed class NodeReportTests
 {
     private const int QuotaBytes = 50_000;
