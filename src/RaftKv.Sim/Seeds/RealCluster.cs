@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Seeds;
 internal static class RealCluster
 {
     /// <summary>The folder of the program that all hosts run.</summary>
-    public const string Project = "tests/Fixtures/RaftKv.Sim.Visitor";
+    public const string Project = "tools/RaftKv.Sim.Visitor";
 
     private const string History = "/data/history.jsonl";
 

@@ -13,7 +13,7 @@ namespace RaftKv.Scenarios.Reference;
 internal static partial class ReferencePage
 {
     public const string RewriteVariable = "RAFTKV_REWRITE_REFERENCE";
-    public const string RewriteCommand = $"{RewriteVariable}=1 dotnet test tests/Scenarios --filter ReferenceTests";
+    public const string RewriteCommand = $"{RewriteVariable}=1 dotnet test tests/Repository --filter ReferenceTests";
 
     /// <summary>The meanings of the names that have no description in the code. The names come from the code.</summary>
     private static readonly Dictionary<string, string> _meanings = new()
