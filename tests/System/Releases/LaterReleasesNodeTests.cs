@@ -46,6 +46,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("e9dd8e5")]
     [InlineData("19f6340")]
     [InlineData("8a6ae6b")]
+    [InlineData("dd800ef")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -91,6 +92,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("19f6340", true)]
     [InlineData("8a6ae6b", false)]
     [InlineData("8a6ae6b", true)]
+    [InlineData("dd800ef", false)]
+    [InlineData("dd800ef", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
