@@ -23,7 +23,7 @@ internal static partial class ReferencePage
         ["OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"] = "The whole URL for traces. It overrides the general endpoint.",
         ["OTEL_EXPORTER_OTLP_TRACES_PROTOCOL"] = "Overrides the general protocol.",
         ["OTEL_EXPORTER_OTLP_TRACES_HEADERS"] = "Headers for the collector.",
-        ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "The time-out of an export, in milliseconds.",
+        ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "The timeout of an export, in milliseconds.",
         ["OTEL_TRACES_EXPORTER"] = "No traces are sent if it is set and does not name `otlp`.",
         ["RAFTKV_SIM_CACHE"] = "The folder for the simulator's copies of the .NET runtime.",
         ["XDG_CACHE_HOME"] = "Without `RAFTKV_SIM_CACHE`, the copies go to `raftkv-sim` in this folder.",
@@ -84,7 +84,7 @@ internal static partial class ReferencePage
             [options](#options-of-a-node) for some of them, and compute three themselves: `MaxConnections` from the
             [heap and the file handles](limits.md#limits-of-connections), `MaxBufferedBytes` from the
             [heap](limits.md#where-the-memory-goes), and `StallTimeout` from the
-            [election time-out](limits.md#time-outs). For the other settings, they use the defaults.
+            [election timeout](limits.md#timeouts). For the other settings, they use the defaults.
 
             {LimitTables.Adjustable()}These are fixed:
 
