@@ -3,41 +3,23 @@ using RaftKv.Bench;
 using RaftKv.Bench.Comparison;
 
 const string Usage = """
-    Usage: core [SECONDS]     three consensus cores in memory, 64-byte entries
-           turns [KEYS]       for how long each operation holds a server's loop, with 3,000,000 keys
-           waiters ENDPOINTS  the gets of a Clerk of a running store, while 10,000 of its callers wait for 50 locks
-           groups [NUMBER]    three nodes with 100 groups on sockets and files: a start, idle, busy, a restart
+    Usage: waiters ENDPOINTS  the gets of a Clerk of a running store, while 10,000 of its callers wait for 50 locks
            class [SECONDS]    commands of a replicated class against puts, in turns of 2 s on three servers
            class-state [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
-           start PROGRAM...   from the start of three node processes to the first put, for several builds in turns
-           large PROGRAM [MEGABYTES]  a store of 1,024 MB in a process that may use a quarter of it
            full PROGRAM serve|etcd [MIB[:KEYS]...]  fills three members with so much memory, and operates them
                                      The default is 1024:1000000 600 300. Without KEYS, it writes until they refuse
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
-                                     and parts (leader, single, follower, failover, kubernetes)
+                                     and parts (leader, single, follower, failover, kubernetes, narrow)
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
-                                     CASE: renewals, fleet, watchers, ranges or delete
+                                     CASE: renewals, fleet, watchers or delete
            etcd gets OLD NEW         the CPU time and bytes for gets and puts through the etcd API of two builds
-           etcd store OLD NEW        the CPU time of two builds for puts, gets, lists and restarts with 200,000 keys
            etcd pauses KEYS PROGRAM...  the longest pause of a small get beside each heavy request
     """;
-
-if (args is ["start", _, ..])
-{
-    await StartBench.RunAsync(args[1..], rounds: 9);
-    return 0;
-}
 
 if (args is ["etcd", "gets", var oldProgram, var newProgram])
 {
     await EtcdGetBench.RunAsync(oldProgram, newProgram);
-    return 0;
-}
-
-if (args is ["etcd", "store", _, _])
-{
-    await StoreCostBench.RunAsync(args[2], args[3]);
     return 0;
 }
 
@@ -66,12 +48,6 @@ if (args is ["waiters", var endpoints])
     return 0;
 }
 
-if (args is ["large", var node, .. var size] && size.Length <= 1)
-{
-    await LargeStoreBench.RunAsync(node, size is [var mb] ? int.Parse(mb, CultureInfo.InvariantCulture) : 1024);
-    return 0;
-}
-
 if (args is ["peers", var program, .. var words] && words.Skip(1).All(PeerBench.IsChoice)
     && int.TryParse(words.FirstOrDefault("5"), CultureInfo.InvariantCulture, out var rounds) && rounds > 0)
 {
@@ -89,20 +65,11 @@ if (args.Length is 0 or > 2 || (args.Length == 2
 
 switch (args[0])
 {
-    case "core":
-        CoreBench.Run(TimeSpan.FromSeconds(number > 0 ? number : 3));
-        return 0;
-    case "turns":
-        TurnBench.Run(number > 0 ? (int)number : 3_000_000);
-        return 0;
     case "class":
         await ClassBench.RunAsync(TimeSpan.FromSeconds(number > 0 ? number : 2));
         return 0;
     case "class-state":
         await ClassStateBench.RunAsync(number > 0 ? (int)number : 50);
-        return 0;
-    case "groups":
-        await GroupBench.RunAsync(number > 0 ? (int)number : 100, TimeSpan.FromSeconds(5));
         return 0;
     default:
         Console.Error.WriteLine(Usage);

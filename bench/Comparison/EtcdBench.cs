@@ -15,7 +15,6 @@ internal static class EtcdBench
             ["renewals"] = RenewAsync,
             ["fleet"] = FleetBench.RunAsync,
             ["watchers"] = WatchAsync,
-            ["ranges"] = ReadAllAsync,
             ["delete"] = DeleteAsync,
         };
 
@@ -77,40 +76,6 @@ internal static class EtcdBench
         }
 
         return $"bytes for each of the first, second and third {Watchers} watchers: {string.Join(", ", added)}";
-    }
-
-    /// <summary>Reads a whole store eight times at once. It takes 24 % of a heap of 512 MiB.</summary>
-    private static async Task<string> ReadAllAsync(string program)
-    {
-        const long HeapBytes = 512 << 20;
-        Environment.SetEnvironmentVariable("DOTNET_GCHeapHardLimit", $"{HeapBytes:x}");
-        var parts = new List<string>();
-        foreach (var valueBytes in (int[])[10, 1_000, 100_000])
-        {
-            using var servers = await StartAsync(program, 1);
-            // The quota counts 200 bytes for each key besides its name and value.
-            var keys = (int)(HeapBytes * 0.24 / (200 + 9 + valueBytes));
-            await servers.FillAsync(keys, valueBytes);
-            var outcomes = await Task.WhenAll(Enumerable.Range(0, 8).Select(async _ =>
-            {
-                using var client = new GrpcClient(servers.Endpoints[0]);
-                try
-                {
-                    var all = new RangeRequest { Key = Bytes("k/"), RangeEnd = Bytes("k0") };
-                    var read = await client.CallAsync("/etcdserverpb.KV/Range", all, RangeResponse.Parser);
-                    return read.Kvs.Count == keys ? "complete" : "INCOMPLETE";
-                }
-                catch (GrpcFailure refused)
-                {
-                    return $"'{refused.Message}'";
-                }
-            }));
-            await servers.FillAsync(keys: 1, valueBytes);
-            parts.Add($"{keys} values of {valueBytes} bytes: "
-                + string.Join(", ", outcomes.CountBy(text => text).Select(each => $"{each.Value} {each.Key}")));
-        }
-
-        return $"{string.Join("; ", parts)}; the node took a write after each";
     }
 
     /// <summary>Deletes a million keys at once through a follower, while a client of the leader watches them.</summary>

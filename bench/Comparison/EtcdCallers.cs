@@ -26,7 +26,7 @@ internal sealed class EtcdCallers(Uri[] servers) : IPeerClient
     public Uri Address => servers[_server];
 
     public Task PutAsync(int caller, byte[] value) =>
-        CallAsync("Put", [.. Key(caller), 0x12, .. Length(value), .. value]);
+        CallAsync("Put", [.. Key(caller), 0x12, .. Length(value.Length), .. value]);
 
     public Task GetAsync(int caller) => CallAsync("Range", Key(caller));
 
@@ -40,11 +40,12 @@ internal sealed class EtcdCallers(Uri[] servers) : IPeerClient
     private static byte[] Key(int caller)
     {
         var key = Encoding.ASCII.GetBytes($"key{caller}");
-        return [0x0A, .. Length(key), .. key];
+        return [0x0A, .. Length(key.Length), .. key];
     }
 
-    private static byte[] Length(byte[] field) =>
-        field.Length < 0x80 ? [(byte)field.Length] : [(byte)(field.Length | 0x80), (byte)(field.Length >> 7)];
+    /// <summary>The length of a field as a varint.</summary>
+    private static byte[] Length(int length) =>
+        length < 0x80 ? [(byte)length] : [(byte)(length | 0x80), .. Length(length >> 7)];
 
     /// <summary>Calls a method of the service <c>KV</c>.</summary>
     /// <returns>The encoded response.</returns>

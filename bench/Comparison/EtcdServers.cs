@@ -7,11 +7,9 @@ namespace RaftKv.Bench.Comparison;
 /// <summary>Empty members of RaftKv or of etcd with their default options, and a client of the leader.</summary>
 internal sealed class EtcdServers : IDisposable
 {
-    private EtcdServers()
-    {
-    }
+    private EtcdServers(int count) => Processes = new(count);
 
-    public ServerGroup Processes { get; } = new();
+    public LoopbackCluster Processes { get; }
 
     /// <summary>The addresses of the etcd API, the leader's first.</summary>
     public string[] Endpoints { get; private set; } = [];
@@ -24,11 +22,10 @@ internal sealed class EtcdServers : IDisposable
     /// <param name="count">The number of members.</param>
     public static async Task<EtcdServers> StartAsync(string program, int count)
     {
-        var servers = new EtcdServers();
+        var servers = new EtcdServers(count);
         try
         {
-            await servers.LaunchAsync(program, count);
-            await servers.FindLeaderAsync();
+            await servers.LaunchAsync(program);
             return servers;
         }
         catch
@@ -63,70 +60,27 @@ internal sealed class EtcdServers : IDisposable
             }, TxnResponse.Parser));
     }
 
-    /// <summary>Kills the members, starts them again, and waits for a leader.</summary>
-    public Task RestartAsync()
-    {
-        Leader.Dispose();
-        Processes.Restart();
-        return FindLeaderAsync();
-    }
-
     public void Dispose()
     {
         Leader.Dispose();
         Processes.Dispose();
     }
 
-    private async Task LaunchAsync(string program, int count)
+    private async Task LaunchAsync(string program)
     {
-        string[] addresses = [.. ServerGroup.FreePorts(2 * count).Select(port => $"127.0.0.1:{port}")];
-        Endpoints = addresses[count..];
-        var ids = Enumerable.Range(0, count);
-        foreach (var id in ids)
+        if (program == "etcd")
         {
-            var (data, peer) = (Path.Combine(Processes.Directory, $"data{id}"), $"http://{addresses[id]}");
-            if (program == "etcd")
-            {
-                Processes.Start(
-                    program, "--name", $"n{id}", "--data-dir", data,
-                    "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
-                    "--listen-client-urls", $"http://{Endpoints[id]}",
-                    "--advertise-client-urls", $"http://{Endpoints[id]}",
-                    "--initial-cluster", string.Join(',', ids.Select(each => $"n{each}=http://{addresses[each]}")));
-                continue;
-            }
-
-            string[] options =
-            [
-                "--id", $"{id + 1}", "--data-directory", data,
-                .. ids.SelectMany(each => new[] { "--member", $"{each + 1}={addresses[each]}" }),
-            ];
-            await Processes.FinishAsync(program, ["init", .. options]);
-            Processes.Start(program, ["serve", "--etcd-port", Endpoints[id].Split(':')[1], .. options]);
+            Processes.StartEtcd();
         }
-    }
-
-    private async Task FindLeaderAsync()
-    {
-        for (var attempt = 0; attempt < 600; attempt++)
+        else
         {
-            await Task.Delay(100);
-            try
-            {
-                var all = await Task.WhenAll(Endpoints.Select(StatusAsync));
-                var leader = Array.FindIndex(all, status => status.Header.MemberId == status.Leader);
-                if (leader < 0 || all.Any(status => status.Leader != all[leader].Leader))
-                    continue;
-                (Endpoints[0], Endpoints[leader]) = (Endpoints[leader], Endpoints[0]);
-                Leader = new GrpcClient(Endpoints[0]);
-                return;
-            }
-            catch (Exception failure) when (failure is HttpRequestException or GrpcFailure)
-            {
-                // A member has not started yet.
-            }
+            await Processes.InitAsync(program);
+            Processes.Serve(program, hasEtcdApi: true);
         }
 
-        throw new TimeoutException("The members have no leader.");
+        var leader = await Processes.FindLeaderAsync();
+        Endpoints = [.. Processes.Members.Select(member => member.ClientAddress)];
+        (Endpoints[0], Endpoints[leader]) = (Endpoints[leader], Endpoints[0]);
+        Leader = new GrpcClient(Endpoints[0]);
     }
 }

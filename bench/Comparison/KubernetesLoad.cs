@@ -27,7 +27,7 @@ internal sealed class KubernetesLoad(EtcdCallers client)
     private int _updates;
 
     /// <summary>Fills the store and runs the load. It fails unless each update causes one event.</summary>
-    public async Task<Row[]> MeasureAsync(ServerGroup servers, TimeSpan duration)
+    public async Task<Row[]> MeasureAsync(LoopbackCluster servers, TimeSpan duration)
     {
         await Task.WhenAll(Enumerable.Range(0, Writers).Select(async writer =>
         {

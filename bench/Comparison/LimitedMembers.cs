@@ -1,4 +1,3 @@
-using System.Globalization;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Torture.Processes;
 
@@ -18,31 +17,27 @@ internal sealed class LimitedMembers(string program, long limitBytes, bool isEtc
     /// <summary>As in the node's <c>CollectorSettings</c>.</summary>
     private const long BesideHeapBytes = 128L << 20;
 
-    private readonly int[] _ports = ServerGroup.FreePorts(2 * (Newcomer + 1));
-
-    // The number of each running member's process.
-    private readonly SortedDictionary<int, int> _running = [];
-
-    public ServerGroup Processes { get; } = new();
+    public LoopbackCluster Processes { get; } = new(Newcomer + 1);
 
     public bool IsEtcd => isEtcd;
 
-    public IEnumerable<int> Running => _running.Keys;
+    public IEnumerable<int> Running => Enumerable.Range(0, Members.Length).Where(member => Members[member].IsStarted);
 
-    public string EndpointOf(int member) => $"127.0.0.1:{_ports[2 * member]}";
+    private LoopbackMember[] Members => Processes.Members;
 
-    public long PeakBytesOf(int member) => Processes.PeakBytesOf(_running[member]);
+    public string EndpointOf(int member) => Members[member].ClientAddress;
+
+    public long PeakBytesOf(int member) => Members[member].Process.PeakResidentBytes;
 
     /// <summary>The log of a member since its last start.</summary>
-    public string[] LogOf(int member) => Processes.LogOf(_running[member]);
+    public string[] LogOf(int member) => Members[member].Process.Lines;
 
     /// <summary>Sums the series of a metric.</summary>
     public async Task<long> MetricAsync(int member, string name)
     {
-        using var http = new HttpClient();
-        var page = await http.GetStringAsync(new Uri($"http://{EndpointOf(member)}/metrics"));
-        var series = page.Split('\n').Where(line => line.StartsWith(name, StringComparison.Ordinal));
-        return (long)series.Sum(line => double.Parse(line.Split(' ')[^1], CultureInfo.InvariantCulture));
+        var metrics = await Members[member].ReadMetricsAsync();
+        var series = metrics.Where(each => each.Series.StartsWith(name, StringComparison.Ordinal));
+        return (long)series.Sum(each => each.Value);
     }
 
     public async Task BootstrapAsync()
@@ -53,65 +48,42 @@ internal sealed class LimitedMembers(string program, long limitBytes, bool isEtc
         for (var member = 0; member < Newcomer; member++)
         {
             if (!isEtcd)
-                await Processes.FinishAsync(program, ["init", .. NodeOptions(member)]);
+                await ChildProcess.RunAsync([program, "init", .. Members[member].NodeFlags(KnownTo(member))]);
             Start(member);
         }
     }
 
-    public void Start(int member) =>
-        _running[member] = Processes.Start(program, isEtcd ? EtcdCommand(member) : ServeCommand(member));
+    public void Start(int member) => Members[member].Start(isEtcd ? EtcdCommand(member) : ServeCommand(member));
 
-    public void Kill(int member)
-    {
-        Processes.KillAndWait(_running[member]);
-        _running.Remove(member);
-    }
+    public void Kill(int member) => Members[member].Kill();
 
     /// <summary>Adds the fourth member as a voter.</summary>
     public async Task JoinAsync(GrpcClient client)
     {
         if (isEtcd)
         {
-            var add = new MemberAddRequest { PeerURLs = { $"http://{PeerOf(Newcomer)}" } };
+            var add = new MemberAddRequest { PeerURLs = { Members[Newcomer].PeerUrl } };
             await client.CallAsync("/etcdserverpb.Cluster/MemberAdd", add, MemberAddResponse.Parser);
             Start(Newcomer);
             return;
         }
 
         Start(Newcomer);
-        await Processes.FinishAsync(
-            program, "client", "member", "add", $"{Newcomer + 1}", PeerOf(Newcomer),
-            "--endpoints", PeerOf(0), "--timeout", "300");
+        await ChildProcess.RunAsync(
+            program, "client", "member", "add", $"{Newcomer + 1}", Members[Newcomer].PeerAddress,
+            "--endpoints", Members[0].PeerAddress, "--timeout", "300");
     }
 
     public void Dispose() => Processes.Dispose();
 
-    private static IEnumerable<int> KnownTo(int member) => Enumerable.Range(0, Math.Max(Newcomer, member + 1));
-
-    private string PeerOf(int member) => $"127.0.0.1:{_ports[(2 * member) + 1]}";
-
-    private string DataOf(int member) => Path.Combine(Processes.Directory, $"data{member}");
-
-    private string[] NodeOptions(int member) =>
-    [
-        "--id", $"{member + 1}", "--data-directory", DataOf(member),
-        .. KnownTo(member).SelectMany(each => new[] { "--member", $"{each + 1}={PeerOf(each)}" }),
-    ];
+    private LoopbackMember[] KnownTo(int member) => member == Newcomer ? Members : Members[..Newcomer];
 
     private string[] ServeCommand(int member) =>
     [
-        "serve", "--etcd-port", $"{_ports[2 * member]}", .. NodeOptions(member),
+        program, "serve", "--etcd-port", $"{Members[member].ClientPort}", .. Members[member].NodeFlags(KnownTo(member)),
         .. member == Newcomer ? ["--join"] : Array.Empty<string>(),
     ];
 
     private string[] EtcdCommand(int member) =>
-    [
-        "etcd", "--name", $"n{member}", "--data-dir", DataOf(member),
-        "--listen-peer-urls", $"http://{PeerOf(member)}",
-        "--initial-advertise-peer-urls", $"http://{PeerOf(member)}",
-        "--listen-client-urls", $"http://{EndpointOf(member)}",
-        "--advertise-client-urls", $"http://{EndpointOf(member)}",
-        "--initial-cluster", string.Join(',', KnownTo(member).Select(each => $"n{each}=http://{PeerOf(each)}")),
-        "--initial-cluster-state", member == Newcomer ? "existing" : "new",
-    ];
+        [program, "etcd", .. Members[member].EtcdFlags(KnownTo(member), joins: member == Newcomer)];
 }

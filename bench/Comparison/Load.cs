@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftKv.Torture.Processes;
 
 namespace RaftKv.Bench.Comparison;
 
@@ -33,7 +34,7 @@ internal static class Load
     /// the 99th percentile in milliseconds, and the servers' megabytes at the end.
     /// </returns>
     public static async Task<double[]> MeasureAsync(
-        ServerGroup servers, Func<int, Task> operate, int callers, TimeSpan duration)
+        LoopbackCluster servers, Func<int, Task> operate, int callers, TimeSpan duration)
     {
         await RunAsync(operate, callers, duration / 3);
         var (theirs, ours) = (servers.Cpu, Environment.CpuUsage.TotalTime);

@@ -10,7 +10,7 @@ namespace RaftKv.Bench.Comparison;
 internal static class PeerBench
 {
     private static readonly string[] _systems = ["clerk", "api", "etcd", "redis"];
-    private static readonly string[] _parts = ["leader", "single", "follower", "failover", "kubernetes"];
+    private static readonly string[] _parts = ["leader", "single", "follower", "failover", "kubernetes", "narrow"];
     private static readonly string[] _operations = ["put", "get"];
 
     /// <summary>Whether a word names a system, a part of the measurement or an operation.</summary>

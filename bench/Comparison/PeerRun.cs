@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using RaftKv.Client;
+using RaftKv.Torture.Processes;
 
 namespace RaftKv.Bench.Comparison;
 
@@ -9,8 +10,7 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
     private const int Callers = 64;
     private static readonly TimeSpan _duration = TimeSpan.FromSeconds(3);
 
-    private readonly ServerGroup _servers = new();
-    private readonly int[] _ports = ServerGroup.FreePorts(9);
+    private readonly LoopbackCluster _servers = new(3);
     private IPeerClient? _client;
 
     private IPeerClient Client => _client!;
@@ -19,16 +19,16 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
     /// <param name="operations">The operations of the callers: put, get or both.</param>
     public async IAsyncEnumerable<Row> MeasureAsync(string[] parts, string[] operations)
     {
-        await peer.PrepareAsync(_servers, _ports);
+        await peer.PrepareAsync(_servers);
         var started = Stopwatch.GetTimestamp();
-        peer.Start(_servers, _ports);
+        peer.Start(_servers);
         await ConnectAsync();
         await NextPutAsync();
         yield return new("ms from start to first put", Stopwatch.GetElapsedTime(started).TotalMilliseconds);
 
         // A Clerk finds the leader by itself. A client of etcd stays with its member, whose role decides the figures.
         var etcd = Client as EtcdCallers;
-        var leader = peer.Replicates ? await FindLeaderAsync() : 0;
+        var leader = peer.Replicates ? await _servers.FindLeaderAsync() : 0;
         etcd?.Server = leader;
         foreach (var what in operations)
         {
@@ -45,22 +45,31 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         if (parts.Contains("failover") && peer.Replicates)
         {
             leader = await PrepareFailoverAsync();
-            _servers.Signal(leader, "STOP");
+            _servers.Members[leader].Process.Signal("STOP");
             yield return new("ms from SIGSTOP to the next put", await NextPutAsync());
-            _servers.Signal(leader, "CONT");
+            _servers.Members[leader].Process.Signal("CONT");
             leader = await PrepareFailoverAsync();
             var killed = Stopwatch.GetTimestamp();
-            _servers.Kill(leader);
+            _servers.Members[leader].Process.Kill();
             await NextPutAsync();
             yield return new("ms from kill -9 to the next put", Stopwatch.GetElapsedTime(killed).TotalMilliseconds);
         }
 
-        if (!parts.Contains("kubernetes") || etcd is null)
+        if (etcd is null)
             yield break;
-        await using var fresh = new PeerRun(peer);
         await DisposeAsync();
-        foreach (var row in await fresh.ServeKubernetesAsync())
-            yield return row;
+        if (parts.Contains("kubernetes"))
+        {
+            await using var fresh = new PeerRun(peer);
+            foreach (var row in await fresh.ServeKubernetesAsync())
+                yield return row;
+        }
+
+        if (parts.Contains("narrow"))
+        {
+            await using var fresh = new PeerRun(peer);
+            yield return await fresh.FillNarrowLinkAsync();
+        }
     }
 
     public async ValueTask DisposeAsync()
@@ -71,15 +80,47 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         _servers.Dispose();
     }
 
-    private async Task<Row[]> ServeKubernetesAsync()
+    private async Task<EtcdCallers> StartWithEtcdApiAsync()
     {
-        await peer.PrepareAsync(_servers, _ports);
-        peer.Start(_servers, _ports);
+        await peer.PrepareAsync(_servers);
+        peer.Start(_servers);
         await ConnectAsync();
         await NextPutAsync();
-        var client = (EtcdCallers)Client;
-        client.Server = (await FindLeaderAsync() + 1) % 3;
+        return (EtcdCallers)Client;
+    }
+
+    private async Task<Row[]> ServeKubernetesAsync()
+    {
+        var client = await StartWithEtcdApiAsync();
+        client.Server = (await _servers.FindLeaderAsync() + 1) % 3;
         return await new KubernetesLoad(client).MeasureAsync(_servers, _duration);
+    }
+
+    private async Task<Row> FillNarrowLinkAsync()
+    {
+        using var link = new NarrowLink(bitsPerSecond: 100e6);
+        foreach (var member in _servers.Members)
+            member.ProxyPort = link.Forward(member.PeerPort);
+        var client = await StartWithEtcdApiAsync();
+        client.Server = await _servers.FindLeaderAsync();
+        var value = new byte[1_000_000];
+        var served = 0;
+        var clock = Stopwatch.StartNew();
+        await Load.RunAsync(PutAsync, callers: 8, 3 * _duration);
+        return new("puts/s of 1 MB, 8 callers, members share 100 Mbit/s", served / clock.Elapsed.TotalSeconds);
+
+        async Task PutAsync(int caller)
+        {
+            try
+            {
+                await client.PutAsync(caller, value);
+                Interlocked.Increment(ref served);
+            }
+            catch (Exception failure) when (failure is HttpRequestException or TaskCanceledException)
+            {
+                // Only acknowledged puts count.
+            }
+        }
     }
 
     private Task<double[]> LoadAsync(string what, int callers, TimeSpan duration) => Load.MeasureAsync(
@@ -91,7 +132,7 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         {
             try
             {
-                _client = peer.Connect(_ports, Callers);
+                _client = peer.Connect(_servers.Members, Callers);
             }
             catch (System.Net.Sockets.SocketException)
             {
@@ -106,35 +147,10 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
     private async Task<int> PrepareFailoverAsync()
     {
         await Task.Delay(_duration / 3);
-        var leader = await FindLeaderAsync();
+        var leader = await _servers.FindLeaderAsync();
         (Client as EtcdCallers)?.Server = (leader + 1) % 3;
         await NextPutAsync();
         return leader;
-    }
-
-    /// <summary>Waits until all servers answer and exactly one of them leads.</summary>
-    private async Task<int> FindLeaderAsync()
-    {
-        using var http = new HttpClient();
-        for (var attempt = 0; attempt < 600; attempt++, await Task.Delay(50))
-        {
-            try
-            {
-                // Both systems have this metric.
-                var metrics = await Task.WhenAll(
-                    _ports[3..6].Select(port => http.GetStringAsync(new Uri($"http://127.0.0.1:{port}/metrics"))));
-                if (Enumerable.Range(0, 3).Where(id =>
-                    metrics[id].Contains("\netcd_server_is_leader 1\n", StringComparison.Ordinal)).ToArray()
-                    is [var leader])
-                    return leader;
-            }
-            catch (HttpRequestException)
-            {
-                // A server has not started yet.
-            }
-        }
-
-        throw new TimeoutException($"{peer.Name} has no leader.");
     }
 
     /// <summary>Begins a put every 10 ms.</summary>

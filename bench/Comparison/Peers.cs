@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Net.Sockets;
 using System.Text;
 using RaftKv.Client;
+using RaftKv.Torture.Processes;
 
 namespace RaftKv.Bench.Comparison;
 
@@ -16,14 +17,17 @@ internal interface IPeerClient : IAsyncDisposable
 /// <summary>A system to measure: three servers, or one if it does not replicate.</summary>
 /// <param name="Name">Its name.</param>
 /// <param name="Start">Starts the servers.</param>
-/// <param name="Connect">Connects so many callers to the servers at these ports.</param>
-internal sealed record Peer(string Name, Action<ServerGroup, int[]> Start, Func<int[], int, IPeerClient> Connect)
+/// <param name="Connect">Connects so many callers to the servers.</param>
+internal sealed record Peer(string Name, Action<LoopbackCluster> Start, Func<LoopbackMember[], int, IPeerClient> Connect)
 {
     private const int Heartbeat = 60;
     private const int Election = 300;
 
+    private static readonly string[] _timeouts =
+        ["--heartbeat-interval-ms", $"{Heartbeat}", "--election-timeout-ms", $"{Election}"];
+
     /// <summary>Makes the servers' empty data directories, if they need that.</summary>
-    public Func<ServerGroup, int[], Task> PrepareAsync { get; init; } = (_, _) => Task.CompletedTask;
+    public Func<LoopbackCluster, Task> PrepareAsync { get; init; } = _ => Task.CompletedTask;
 
     /// <summary>Whether another server takes over when one fails.</summary>
     public bool Replicates { get; init; } = true;
@@ -32,22 +36,14 @@ internal sealed record Peer(string Name, Action<ServerGroup, int[]> Start, Func<
     /// <param name="program">The program of a node.</param>
     public static Peer RaftKv(string program) => new(
         "RaftKv",
-        (servers, ports) =>
+        servers => servers.Serve(program, hasEtcdApi: false, _timeouts),
+        (members, _) => new RaftKvCallers(new ClerkOptions
         {
-            for (var id = 1; id <= 3; id++)
-                servers.Start(program, ["serve", .. NodeOptions(servers, ports, id)]);
-        },
-        (ports, _) => new RaftKvCallers(new ClerkOptions
-        {
-            Endpoints = [.. ports[..3].Select(At)],
+            Endpoints = [.. members.Select(member => member.PeerAddress)],
             ClusterId = RaftKvClient.DefaultClusterId,
         }))
     {
-        PrepareAsync = async (servers, ports) =>
-        {
-            for (var id = 1; id <= 3; id++)
-                await servers.FinishAsync(program, ["init", .. NodeOptions(servers, ports, id)]);
-        },
+        PrepareAsync = servers => servers.InitAsync(program),
     };
 
     /// <summary>Three nodes of RaftKv, with etcd's protocol.</summary>
@@ -55,55 +51,29 @@ internal sealed record Peer(string Name, Action<ServerGroup, int[]> Start, Func<
     public static Peer RaftKvAsEtcd(string program) => RaftKv(program) with
     {
         Name = "RaftKv, etcd API",
-        Start = (servers, ports) =>
-        {
-            for (var id = 1; id <= 3; id++)
-                servers.Start(
-                    program, ["serve", "--etcd-port", $"{ports[id + 5]}", .. NodeOptions(servers, ports, id)]);
-        },
-        Connect = (ports, _) => new EtcdCallers([.. ports[6..].Select(port => new Uri($"http://{At(port)}"))]),
+        Start = servers => servers.Serve(program, hasEtcdApi: true, _timeouts),
+        Connect = (members, _) => ConnectToEtcdApi(members),
     };
 
     /// <summary>Three members of etcd.</summary>
     public static Peer Etcd() => new(
         "etcd",
-        (servers, ports) =>
-        {
-            // Clients use the second three ports, and find the metrics there, too.
-            var members = string.Join(',', Enumerable.Range(0, 3).Select(id => $"n{id}=http://{At(ports[id])}"));
-            for (var id = 0; id < 3; id++)
-            {
-                var (peers, clients) = ($"http://{At(ports[id])}", $"http://{At(ports[id + 3])}");
-                servers.Start(
-                    "etcd", "--name", $"n{id}", "--data-dir", Path.Combine(servers.Directory, $"{id}"),
-                    "--listen-peer-urls", peers, "--initial-advertise-peer-urls", peers,
-                    "--listen-client-urls", clients, "--advertise-client-urls", clients,
-                    "--initial-cluster", members,
-                    "--heartbeat-interval", $"{Heartbeat}", "--election-timeout", $"{Election}");
-            }
-        },
-        (ports, _) => new EtcdCallers([.. ports[3..6].Select(port => new Uri($"http://{At(port)}"))]));
+        servers => servers.StartEtcd("--heartbeat-interval", $"{Heartbeat}", "--election-timeout", $"{Election}"),
+        (members, _) => ConnectToEtcdApi(members));
 
     /// <summary>One Redis that flushes each write. It does not replicate.</summary>
     public static Peer Redis() => new(
         "Redis",
-        (servers, ports) => servers.Start(
-            "redis-server", "--port", $"{ports[0]}", "--bind", "127.0.0.1", "--dir", servers.Directory,
-            "--appendonly", "yes", "--appendfsync", "always", "--save", ""),
-        (ports, callers) => new RedisCallers(ports[0], callers))
+        servers => servers.Members[0].Start([
+            "redis-server", "--port", $"{servers.Members[0].ClientPort}", "--bind", "127.0.0.1",
+            "--dir", servers.Directory, "--appendonly", "yes", "--appendfsync", "always", "--save", ""]),
+        (members, callers) => new RedisCallers(members[0].ClientPort, callers))
     {
         Replicates = false,
     };
 
-    private static string[] NodeOptions(ServerGroup servers, int[] ports, int id) =>
-    [
-        "--id", $"{id}", "--data-directory", Path.Combine(servers.Directory, $"{id}"),
-        .. Enumerable.Range(1, 3).SelectMany(member => new[] { "--member", $"{member}={At(ports[member - 1])}" }),
-        "--http-port", $"{ports[id + 2]}", "--heartbeat-interval-ms", $"{Heartbeat}",
-        "--election-timeout-ms", $"{Election}",
-    ];
-
-    private static string At(int port) => string.Create(CultureInfo.InvariantCulture, $"127.0.0.1:{port}");
+    private static EtcdCallers ConnectToEtcdApi(LoopbackMember[] members) =>
+        new([.. members.Select(member => new Uri($"http://{member.ClientAddress}"))]);
 
     private sealed class RaftKvCallers(ClerkOptions options) : IPeerClient
     {

@@ -9,8 +9,7 @@ namespace RaftKv.Scenarios.Node;
 /// <summary>A process of the program, started like a user would.</summary>
 internal sealed partial class ProgramProcess : IDisposable
 {
-    private readonly Process _process = new();
-    private readonly List<string> _lines = [];
+    private readonly ChildProcess _process;
 
     public ProgramProcess(params string[] arguments)
         : this(NodeProcess.Program, arguments)
@@ -18,31 +17,13 @@ internal sealed partial class ProgramProcess : IDisposable
     }
 
     /// <summary>Starts another program than <c>raftkv</c>.</summary>
-    public ProgramProcess(IReadOnlyList<string> program, string[] arguments)
-    {
-        _process.StartInfo = new ProcessStartInfo(program[0], [.. program.Skip(1), .. arguments])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        _process.OutputDataReceived += (_, line) => Add(line.Data);
-        _process.ErrorDataReceived += (_, line) => Add(line.Data);
-        _process.Start();
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
-    }
+    public ProgramProcess(IReadOnlyList<string> program, string[] arguments) =>
+        _process = new([.. program, .. arguments]);
 
     public int Id => _process.Id;
 
     /// <summary>The output so far.</summary>
-    public string Output
-    {
-        get
-        {
-            lock (_lines)
-                return string.Join('\n', _lines);
-        }
-    }
+    public string Output => string.Concat(_process.Lines.Select(line => line + '\n'));
 
     /// <summary>The process ids that a launcher has printed last, by node.</summary>
     public Dictionary<int, int> Nodes => NodeLine().Matches(Output)
@@ -68,8 +49,7 @@ internal sealed partial class ProgramProcess : IDisposable
     /// </summary>
     public async Task<int> EndAsync()
     {
-        using (var kill = Process.Start("kill", ["-s", "TERM", $"{_process.Id}"]))
-            await kill.WaitForExitAsync();
+        _process.Signal("TERM");
         return await ExitCodeAsync();
     }
 
@@ -95,19 +75,10 @@ internal sealed partial class ProgramProcess : IDisposable
 
     public void Dispose()
     {
-        if (!_process.HasExited)
-            _process.Kill();
-        _process.WaitForExit();
+        _process.Dispose();
         // Nodes end when their launcher closes their standard input. Until then, they use their directory.
         var nodes = Nodes.Values;
         Eventually.HoldsAsync("the nodes end", () => !nodes.Any(IsRunning)).GetAwaiter().GetResult();
-        _process.Dispose();
-    }
-
-    private void Add(string? line)
-    {
-        lock (_lines)
-            _lines.Add(line ?? "");
     }
 
     [GeneratedRegex(@"^node(\d+) .* process (\d+)$", RegexOptions.Multiline)]

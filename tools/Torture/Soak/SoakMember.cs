@@ -1,6 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
-using System.Globalization;
 using RaftKv.Node.Startup;
 using RaftKv.Torture.Processes;
 
@@ -9,12 +6,9 @@ namespace RaftKv.Torture.Soak;
 /// <summary>A process of <c>raftkv etcd</c> with a memory limit.</summary>
 internal sealed class SoakMember(string name, string directory) : IDisposable
 {
-    private readonly HttpClient _http = new(new SocketsHttpHandler { UseProxy = false });
+    private readonly LoopbackMember _member = new(name, directory);
     private readonly StreamWriter _output = new(Path.Combine(directory, $"{name}.log")) { AutoFlush = true };
-    private Process? _process;
     private string? _cgroup;
-    private TimeSpan _earlierCpuTime;
-    private TimeSpan _cpuTime;
 
     /// <summary>Raised for each line that the member prints, on any thread.</summary>
     public event Action<string>? Printed;
@@ -31,38 +25,18 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
     public IReadOnlyDictionary<string, string> Variables { get; init; } = new Dictionary<string, string>();
 
     /// <summary>The id of the present process.</summary>
-    public int ProcessId => _process!.Id;
+    public int ProcessId => _member.Process.Id;
 
     /// <summary>The port for clients. The next one is for peers.</summary>
-    public int Port { get; } = LoopbackPorts.First(2);
+    public int Port => _member.ClientPort;
 
-    public string PeerUrl => $"http://127.0.0.1:{Port + 1}";
+    public string PeerUrl => _member.PeerUrl;
 
     /// <summary>How the process has ended; <see langword="null"/> while it runs.</summary>
-    public int? ExitCode => _process is { HasExited: true } ended ? ended.ExitCode : null;
+    public int? ExitCode => _member is { IsStarted: true, Process.HasExited: true } ? _member.Process.ExitCode : null;
 
     /// <summary>The CPU time of all its processes. One that has ended counts as far as it was read.</summary>
-    public TimeSpan CpuTime
-    {
-        get
-        {
-            try
-            {
-                _process?.Refresh();
-                _cpuTime = _process?.TotalProcessorTime ?? default;
-            }
-            catch (Exception failure) when (failure is InvalidOperationException or Win32Exception)
-            {
-                // The process has ended.
-            }
-
-            return _earlierCpuTime + _cpuTime;
-        }
-    }
-
-    private string ClientUrl => $"http://127.0.0.1:{Port}";
-
-    private string DataDirectory => Path.Combine(directory, name);
+    public TimeSpan CpuTime => _member.CpuTime;
 
     /// <summary>Starts the process. If it runs, it is killed first.</summary>
     /// <param name="members">All members.</param>
@@ -70,34 +44,19 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
     /// <param name="joins">Whether it has been added to a running cluster.</param>
     public void Start(IEnumerable<SoakMember> members, MemoryLimit limit, bool joins = false)
     {
-        Kill();
         _cgroup ??= limit.CreateGroup(name);
         string[] command =
         [
             .. _cgroup is null ? [] : (string[])["sh", "-c", "echo $$ > \"$0/cgroup.procs\" && exec \"$@\"", _cgroup],
-            .. Program, "etcd", "--name", name, "--data-dir", DataDirectory,
-            "--listen-client-urls", ClientUrl, "--advertise-client-urls", ClientUrl,
-            "--listen-peer-urls", PeerUrl, "--initial-advertise-peer-urls", PeerUrl,
-            "--initial-cluster", string.Join(',', members.Select(member => $"{member.Name}={member.PeerUrl}")),
-            "--quota-backend-bytes", $"{8L << 30}", "--initial-cluster-state", joins ? "existing" : "new",
-            .. Flags,
+            .. Program, "etcd", .. _member.EtcdFlags(members.Select(member => member._member), joins),
+            "--quota-backend-bytes", $"{8L << 30}", .. Flags,
         ];
-        var start = new ProcessStartInfo(command[0], command[1..])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        foreach (var (variable, value) in Variables)
-            start.Environment[variable] = value;
+        var variables = Variables.ToDictionary();
         if (_cgroup is null && limit.GivesHeapOfContainer)
-            start.Environment["DOTNET_GCHeapHardLimit"] = $"{limit.HeapBytes:x}";
+            variables["DOTNET_GCHeapHardLimit"] = $"{limit.HeapBytes:x}";
         else if (_cgroup is null)
-            start.Environment["DOTNET_GCTotalPhysicalMemory"] = $"{limit.Bytes:x}";
-        _process = Process.Start(start)!;
-        _process.OutputDataReceived += Write;
-        _process.ErrorDataReceived += Write;
-        _process.BeginOutputReadLine();
-        _process.BeginErrorReadLine();
+            variables["DOTNET_GCTotalPhysicalMemory"] = $"{limit.Bytes:x}";
+        _member.Start(command, variables, Write);
     }
 
     /// <summary>Whether the member serves clients.</summary>
@@ -105,13 +64,12 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
     {
         try
         {
-            using var response = await _http.GetAsync(new Uri($"{ClientUrl}/readyz"));
-            if (response.IsSuccessStatusCode)
-                return true;
+            await _member.ReadPageAsync("/readyz");
+            return true;
         }
         catch (HttpRequestException)
         {
-            // It does not listen yet.
+            // It does not listen yet, or is not ready.
         }
 
         await Task.Delay(200);
@@ -122,10 +80,9 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
     /// <exception cref="HttpRequestException">It does not answer.</exception>
     public async Task<Usage> MeasureAsync()
     {
-        var metrics = await ReadMetricsAsync();
-        _process!.Refresh();
+        var metrics = await _member.ReadMetricsAsync();
         return new Usage(
-            Sum("raftkv_live_heap_bytes"), Sum("raftkv_memory_bytes{"), _process.PeakWorkingSet64, DiskBytes(),
+            Sum("raftkv_live_heap_bytes"), Sum("raftkv_memory_bytes{"), _member.Process.PeakResidentBytes, DiskBytes(),
             Sum("process_open_fds"), Sum("etcd_mvcc_db_total_size_in_bytes"));
 
         long Sum(string metric) => (long)metrics.Where(each => each.Series.StartsWith(metric, StringComparison.Ordinal))
@@ -135,46 +92,27 @@ internal sealed class SoakMember(string name, string directory) : IDisposable
     /// <summary>Reads the member's account of memory.</summary>
     /// <returns>The bytes of each use.</returns>
     /// <exception cref="HttpRequestException">It does not answer.</exception>
-    public async Task<Dictionary<string, long>> ReadAccountAsync() => (await ReadMetricsAsync())
+    public async Task<Dictionary<string, long>> ReadAccountAsync() => (await _member.ReadMetricsAsync())
         .Where(each => each.Series.StartsWith("raftkv_memory_bytes{", StringComparison.Ordinal))
         .ToDictionary(each => each.Series.Split('"')[1], each => (long)each.Value);
 
     /// <summary>Ends the process.</summary>
     public void Dispose()
     {
-        Kill();
+        _member.Dispose();
         if (_cgroup is not null)
             Directory.Delete(_cgroup);
-        _http.Dispose();
         _output.Dispose();
     }
 
-    private async Task<List<(string Series, double Value)>> ReadMetricsAsync()
-    {
-        var page = await _http.GetStringAsync(new Uri($"{ClientUrl}/metrics"));
-        var samples = page.Split('\n').Select(line => line.Split(' ')).Where(words => words.Length == 2);
-        return [.. samples.Select(words => (words[0], double.Parse(words[1], CultureInfo.InvariantCulture)))];
-    }
-
-    private void Kill()
-    {
-        _earlierCpuTime = CpuTime;
-        _cpuTime = default;
-        _process?.Kill();
-        _process?.WaitForExit();
-        _process?.Dispose();
-        _process = null;
-    }
-
     /// <summary>A file that the member deletes meanwhile does not count.</summary>
-    private long DiskBytes() => Directory.GetFiles(DataDirectory)
+    private long DiskBytes() => Directory.GetFiles(_member.DataDirectory)
         .Select(path => new FileInfo(path)).Sum(file => file.Exists ? file.Length : 0);
 
-    private void Write(object sender, DataReceivedEventArgs line)
+    private void Write(string line)
     {
         lock (_output)
-            _output.WriteLine(line.Data);
-        if (line.Data is { } text)
-            Printed?.Invoke(text);
+            _output.WriteLine(line);
+        Printed?.Invoke(line);
     }
 }

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Node.Startup;
@@ -10,7 +9,6 @@ internal sealed class RealServers : IAsyncDisposable
 {
     private const string Memory = "/dev/shm";
 
-    private readonly int _port = LoopbackPorts.First(4);
     private readonly CancellationTokenSource _stop = new();
 
     // Flushes would take most of the time.
@@ -18,8 +16,15 @@ internal sealed class RealServers : IAsyncDisposable
         ? Directory.CreateDirectory(Path.Combine(Memory, $"raftkv-{Guid.NewGuid():N}"))
         : Directory.CreateTempSubdirectory("raftkv-");
 
-    private Process? _etcd;
+    private readonly LoopbackMember _etcd;
+    private readonly LoopbackMember _raftKv;
     private Task? _node;
+
+    public RealServers()
+    {
+        _etcd = new("default", _directory.CreateSubdirectory("etcd").FullName);
+        _raftKv = new("default", _directory.CreateSubdirectory("raftkv").FullName);
+    }
 
     /// <summary>Why tests with etcd are skipped; <see langword="null"/> if it is installed.</summary>
     public static string? Missing { get; } = (Environment.GetEnvironmentVariable("PATH") ?? "")
@@ -28,14 +33,10 @@ internal sealed class RealServers : IAsyncDisposable
 
     public async Task<string> StartEtcdAsync()
     {
-        var (clients, peers) = ($"http://127.0.0.1:{_port}", $"http://127.0.0.1:{_port + 1}");
-        var log = Path.Combine(_directory.FullName, "etcd.log");
-        _etcd = Process.Start("etcd", [
-            "--data-dir", Path.Combine(_directory.FullName, "etcd"), "--unsafe-no-fsync", "--bcrypt-cost", "4",
-            "--auth-token-ttl", "100000", "--logger", "zap", "--log-level", "error", "--log-outputs", log,
-            "--listen-client-urls", clients, "--advertise-client-urls", clients, "--listen-peer-urls", peers,
-            "--initial-advertise-peer-urls", peers, "--initial-cluster", $"default={peers}"]);
-        return await ReadyAsync(_port, () => _etcd.HasExited);
+        _etcd.Start([
+            "etcd", .. _etcd.EtcdFlags([_etcd]), "--unsafe-no-fsync", "--bcrypt-cost", "4",
+            "--auth-token-ttl", "100000", "--logger", "zap", "--log-level", "error"]);
+        return await ReadyAsync(_etcd.ClientAddress, () => _etcd.Process.HasExited);
     }
 
     public async Task<string> StartRaftKvAsync()
@@ -43,44 +44,37 @@ internal sealed class RealServers : IAsyncDisposable
         var options = new NodeOptions
         {
             Id = 1,
-            Members = new Dictionary<string, string> { ["1"] = $"127.0.0.1:{_port + 2}" },
-            DataDirectory = Path.Combine(_directory.FullName, "raftkv"),
-            EtcdPort = _port + 3,
+            Members = new Dictionary<string, string> { ["1"] = _raftKv.PeerAddress },
+            DataDirectory = _raftKv.DataDirectory,
+            EtcdPort = _raftKv.ClientPort,
             LogLevel = LogLevel.Error,
         };
         await NodeHost.InitAsync(options);
         _node = NodeHost.RunAsync(options, joins: false, _stop.Token);
-        return await ReadyAsync(_port + 3, () => _node.IsCompleted);
+        return await ReadyAsync(_raftKv.ClientAddress, () => _node.IsCompleted);
     }
 
     /// <summary>Starts RaftKv as <c>raftkv etcd</c> does.</summary>
     public async Task<string> StartRaftKvWithFlagsAsync()
     {
-        var (clients, peers) = ($"http://127.0.0.1:{_port + 3}", $"http://127.0.0.1:{_port + 2}");
-        string[] flags =
-        [
-            "--data-dir", Path.Combine(_directory.FullName, "raftkv"), "--log-level", "error",
-            "--listen-client-urls", clients, "--advertise-client-urls", clients, "--listen-peer-urls", peers,
-            "--initial-advertise-peer-urls", peers,
-        ];
+        string[] flags = [.. _raftKv.EtcdFlags([_raftKv]), "--log-level", "error"];
         var settings = new EtcdSettings(EtcdArguments.Parse(flags, new Dictionary<string, string>()));
         _node = NodeHost.RunAsync(settings, _stop.Token);
-        return await ReadyAsync(_port + 3, () => _node.IsCompleted);
+        return await ReadyAsync(_raftKv.ClientAddress, () => _node.IsCompleted);
     }
 
     public async ValueTask DisposeAsync()
     {
-        _etcd?.Kill();
+        _etcd.Dispose();
         await _stop.CancelAsync();
-        await Task.WhenAll(_node ?? Task.CompletedTask, _etcd?.WaitForExitAsync() ?? Task.CompletedTask);
-        _etcd?.Dispose();
+        await (_node ?? Task.CompletedTask);
+        _raftKv.Dispose();
         _stop.Dispose();
         _directory.Delete(recursive: true);
     }
 
-    private static async Task<string> ReadyAsync(int port, Func<bool> hasEnded)
+    private static async Task<string> ReadyAsync(string endpoint, Func<bool> hasEnded)
     {
-        var endpoint = $"127.0.0.1:{port}";
         using var connection = new Connection(endpoint);
         var read = new RangeRequest { Key = FieldValues.Bytes("ready") };
         await Eventually.HoldsAsync($"{endpoint} answers", async () =>
