@@ -19,6 +19,8 @@ public sealed class SavedScheduleTests
         { "19f6340", "class" },
         { "8a6ae6b", "consensus" }, { "8a6ae6b", "etcd" }, { "8a6ae6b", "operations" }, { "8a6ae6b", "operator" },
         { "8a6ae6b", "class" },
+        { "dd800ef", "consensus" }, { "dd800ef", "etcd" }, { "dd800ef", "operations" }, { "dd800ef", "operator" },
+        { "dd800ef", "class" },
     };
 
     [Theory]
