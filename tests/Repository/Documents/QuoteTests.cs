@@ -1,19 +1,13 @@
-using System.Text.RegularExpressions;
 using Xunit;
+using static RaftKv.Scenarios.Documents.Quotes;
 
 namespace RaftKv.Scenarios.Documents;
 
 /// <summary>The C# on the pages is quoted from <c>samples/</c>, which the build compiles.</summary>
-public sealed partial class QuoteTests
+public sealed class QuoteTests
 {
-    private static readonly (string Path, string Code)[] _samples =
-    [
-        .. Repository.Sources.Where(file => file.StartsWith("samples/", StringComparison.Ordinal))
-            .Select(file => (file, WithoutSpace(Repository.Read(file)))),
-    ];
-
     public static TheoryData<string> PagesWithCode =>
-        [.. Repository.Pages.Where(page => Block().IsMatch(Repository.Read(page)))];
+        [.. Repository.Pages.Where(page => BlocksOf(page).Any())];
 
     [Theory]
     [MemberData(nameof(PagesWithCode))]
@@ -28,30 +22,4 @@ public sealed partial class QuoteTests
     [InlineData("using RaftKv.Etcd;\n\nawait clerk.PutAsync(\"greeting\", \"hello\");", false)]
     public void A_quote_has_paragraphs_of_one_file_in_their_order(string code, bool isQuote) =>
         Assert.Equal(isQuote ? "samples/Client/Greeting.cs" : null, SampleOf(code));
-
-    /// <summary>The blocks of a page, each with its output if "It prints" and a block of text follow.</summary>
-    internal static IEnumerable<(string Code, string? Output)> BlocksOf(string page) =>
-        Block().Matches(Repository.Read(page))
-            .Select(match => (match.Groups[1].Value, match.Groups[2].Success ? match.Groups[2].Value : null));
-
-    /// <summary>Finds the file that has the paragraphs of a block in their order, in any layout.</summary>
-    internal static string? SampleOf(string block) => _samples.FirstOrDefault(sample =>
-    {
-        var position = 0;
-        foreach (var paragraph in block.Split("\n\n").Select(WithoutSpace))
-        {
-            position = sample.Code.IndexOf(paragraph, position, StringComparison.Ordinal);
-            if (position < 0)
-                return false;
-            position += paragraph.Length;
-        }
-
-        return true;
-    }).Path;
-
-    private static string WithoutSpace(string code) => string.Concat(code.Where(each => !char.IsWhiteSpace(each)));
-
-    [GeneratedRegex(
-        "```(?:csharp|cs|c#)\n(.*?)```(?:\n\n[^\n`]*prints[^\n`]*\n\n```text\n(.*?)```)?", RegexOptions.Singleline)]
-    private static partial Regex Block();
 }

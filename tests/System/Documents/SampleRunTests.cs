@@ -8,15 +8,15 @@ namespace RaftKv.Scenarios.Documents;
 public sealed class SampleRunTests
 {
     public static TheoryData<string> PagesWithOutput =>
-        [.. Repository.Pages.Where(page => QuoteTests.BlocksOf(page).Any(block => block.Output is not null))];
+        [.. Repository.Pages.Where(page => Quotes.BlocksOf(page).Any(block => block.Output is not null))];
 
     [Theory]
     [MemberData(nameof(PagesWithOutput))]
     public async Task A_sample_prints_the_output_that_its_page_shows(string page)
     {
-        foreach (var (code, shown) in QuoteTests.BlocksOf(page).Where(block => block.Output is not null))
+        foreach (var (code, shown) in Quotes.BlocksOf(page).Where(block => block.Output is not null))
         {
-            var source = QuoteTests.SampleOf(code)!;
+            var source = Quotes.SampleOf(code)!;
             var program = ProgramOf(Path.GetDirectoryName(source)!);
             Assert.Equal(shown, await RunAsync(program, Path.GetFileNameWithoutExtension(source)));
         }
