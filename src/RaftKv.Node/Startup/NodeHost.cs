@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
+using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Services;
 using RaftKv.Hosting;
@@ -24,6 +25,8 @@ internal sealed class NodeHost : IDisposable
     private const string HowToBegin =
         "To create a new cluster, use `init`, but never for a cluster that has run. To join a cluster, use "
         + "`serve --join`.";
+
+    private static readonly TimeSpan _readRetryInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly NodeOptions _options;
     private readonly EtcdSettings? _settings;
@@ -183,7 +186,7 @@ internal sealed class NodeHost : IDisposable
             // The health check knows of no peers before the leader has reached a new member.
             if (_settings is null)
                 _node.Certificates?.WarnIfUnfit(hasPeers: joins || _options.Members.Count > 1);
-            else if (_settings.Plan is { LacksAddress: false, Initial.Members.Count: > 1 })
+            else if (_settings is { IsAddressCertain: true, Plan.Initial.Members.Count: > 1 })
                 _node.Certificates?.WarnIfUnfit(hasPeers: true);
             var options = _options.ToServerOptions(joins, _machine.CreateScratchFile);
             if (NodeMemory.CapOf(options.KeyValue) is { } cap)
@@ -205,6 +208,8 @@ internal sealed class NodeHost : IDisposable
             if (_store.Shards is null)
                 EtcdUsers.Apply(server, _machine.Platform);
             Inform(server.Node.Health);
+            if (_settings?.Plan.AdvertisedAddress is { } advertised)
+                FollowMove(server, advertised);
             _metrics.Show(server);
             _pages.ForEach(pages => pages.Show(server.Replica.Raft, server.Node.Health, options.ClusterId));
             if (_store.Publisher is { } publisher && !await publisher.WaitUntilKnownAsync())
@@ -214,10 +219,43 @@ internal sealed class NodeHost : IDisposable
             NodeLog.Serving(log, options.Replica.Raft.Id, options.ClusterId, options.Address);
             if (ServiceManager.SayReady() is { } problem)
                 NodeLog.Remark(log, problem);
+            if (_settings is not null)
+                await SayWhenReadyAsync(server, log);
         }
         catch (Exception fault)
         {
             _ended.TrySetResult(fault);
+        }
+    }
+
+    /// <summary>A restarted member opens its ports at once. It can serve when it has caught up with a leader.</summary>
+    private async Task SayWhenReadyAsync(KvServer server, ILogger log)
+    {
+        while (await server.Replica.ReadAsync() is not { Status: ReadStatus.Ready })
+        {
+            if (server.Replica.IsStopped)
+                return;
+            await Task.Delay(_readRetryInterval, _machine.Platform.Time);
+        }
+
+        if (!_isStopping)
+            NodeLog.Ready(log);
+    }
+
+    /// <summary>A member may start at its new address before it has learnt of <c>member update</c>.</summary>
+    private void FollowMove(KvServer server, string advertised)
+    {
+        server.Replica.Notices.Changed += Check;
+        Check();
+
+        void Check()
+        {
+            var raft = server.Replica.Raft;
+            if (!advertised.Equals(raft.Configuration.Find(raft.Id)?.Address, StringComparison.OrdinalIgnoreCase))
+                return;
+            server.Replica.Notices.Changed -= Check;
+            server.Node.Health.MovedTo = advertised;
+            _node.Certificates?.Expect(HostPort.Parse(advertised).Host);
         }
     }
 

@@ -12,6 +12,10 @@ internal static partial class NodeLog
     [LoggerMessage(LogLevel.Information, "RaftKv {Release} starts")]
     public static partial void Starting(ILogger logger, string release);
 
+    /// <summary>Test fixtures wait for these words of etcd.</summary>
+    [LoggerMessage(LogLevel.Information, "ready to serve client requests")]
+    public static partial void Ready(ILogger logger);
+
     [LoggerMessage(2, LogLevel.Information, "stopped as asked")]
     public static partial void Stopped(ILogger logger);
 

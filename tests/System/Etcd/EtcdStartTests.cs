@@ -15,6 +15,7 @@ namespace RaftKv.Scenarios.Etcd;
 public sealed class EtcdStartTests : IDisposable
 {
     private const string Serves = "serves at";
+    private const string Ready = "ready to serve client requests";
     private const string ClientAuth = "1.3.6.1.5.5.7.3.2";
 
     private readonly TemporaryDirectory _directory = new();
@@ -68,7 +69,7 @@ public sealed class EtcdStartTests : IDisposable
             $"--listen-peer-urls={Url(1)}", $"--initial-advertise-peer-urls={Url(1)}", "--log-format=json",
         ]);
 
-        await member.PrintsAsync(Serves);
+        await member.PrintsAsync($"\"msg\":\"{Ready}\"");
 
         Assert.Equal(ExitCode.Good, await member.EndAsync());
         // Only the standard error, which has no log, may warn of a variable of the tests.
@@ -91,7 +92,7 @@ public sealed class EtcdStartTests : IDisposable
             $"--initial-cluster=a={Url(1, "https")},b={Url(3, "https")}",
         ];
         using var learner = Start("b", 2, flags);
-        await learner.PrintsAsync(Serves);
+        await learner.PrintsAsync(Ready);
 
         using var ofLearner = new GrpcClient($"127.0.0.1:{_port + 2}");
         var refusal = await Assert.ThrowsAsync<GrpcFailure>(
@@ -112,6 +113,37 @@ public sealed class EtcdStartTests : IDisposable
             "--peer-auto-tls", $"--listen-peer-urls={Url(port, "https")}",
             $"--initial-advertise-peer-urls={Url(port, "https")}",
         ];
+    }
+
+    [Fact]
+    public async Task Members_that_are_listed_by_name_restart_and_move_and_are_ready_only_with_a_majority()
+    {
+        var names = $"--initial-cluster=a=http://localhost:{_port + 1},b=http://localhost:{_port + 3}";
+        using (ProgramProcess first = Start("a", 0, names), second = Start("b", 2, names))
+        {
+            await first.PrintsAsync(Ready);
+            await second.PrintsAsync(Ready);
+        }
+
+        using var http = new HttpClient();
+        using var member = Start("a", 0, names);
+        await member.PrintsAsync($"{Serves} localhost:");
+        Assert.Contains("[-]linearizable_read", await ChecksAsync());
+        Assert.DoesNotContain(Ready, member.Output);
+        using var other = Start("b", 2, names);
+        await member.PrintsAsync(Ready);
+        Assert.Contains("[+]address ok", await ChecksAsync());
+
+        string[] move = ["client", $"--endpoints=127.0.0.1:{_port + 1}", "--timeout=120", "member", "move", "1"];
+        using var mover = new ProgramProcess([.. move, $"127.0.0.1:{_port + 1}", "--force"]);
+        Assert.Equal(ExitCode.Good, await mover.ExitCodeAsync());
+        Assert.Contains("[+]address ok", await ChecksAsync());
+
+        async Task<string> ChecksAsync()
+        {
+            using var response = await http.GetAsync(new Uri($"{Url(0)}/readyz?verbose"));
+            return await response.Content.ReadAsStringAsync();
+        }
     }
 
     [Fact]

@@ -26,7 +26,7 @@ internal static class EtcdCommand
                 return ExitCode.Good;
             }
 
-            var settings = new EtcdSettings(arguments);
+            var settings = new EtcdSettings(arguments, new HostComparer(cancellationToken));
             return ServeCommand.ExitCodeOf(await NodeHost.RunAsync(settings, cancellationToken));
         });
         return command;

@@ -48,7 +48,8 @@ internal sealed class EtcdRestoreFlags
         }
 
         var cluster = InitialCluster.Parse(
-            parsed.GetValue(_name), parsed.GetValue(_members), parsed.GetValue(_url), parsed.GetValue(_token));
+            parsed.GetValue(_name), parsed.GetValue(_members), parsed.GetValue(_url), parsed.GetValue(_token),
+            new HostComparer(CancellationToken.None).AreSame);
         var self = cluster.Self.Value.ToString(CultureInfo.InvariantCulture);
         var node = new Dictionary<string, string?>
         {

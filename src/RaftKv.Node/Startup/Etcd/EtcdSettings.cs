@@ -17,7 +17,7 @@ internal sealed class EtcdSettings
 
     /// <summary>Translates the flags. It looks at the data directory, and changes nothing.</summary>
     /// <exception cref="UsageException">The flags are invalid, or the directory is etcd's.</exception>
-    public EtcdSettings(EtcdArguments flags)
+    public EtcdSettings(EtcdArguments flags, HostComparer? hosts = null)
     {
         _flags = flags;
         var directory = flags.Given("data-dir") ?? $"{flags["name"]}.etcd";
@@ -33,13 +33,18 @@ internal sealed class EtcdSettings
         MetricsListeners = [.. metrics.Where(each => !each.UsesTls).Select(each => each.EndPoint).OfType<IPEndPoint>()];
         LateMetricsListeners = [.. metrics.Where(each => each.UsesTls || each.EndPoint is not IPEndPoint)];
 
-        var (cluster, isNew) = ReadCluster(hasData);
+        var (cluster, isNew) = ReadCluster(hasData, hosts ?? new HostComparer(CancellationToken.None));
         var lacksAddress = flags.Given("initial-advertise-peer-urls") is null;
         var usesTls = hasData && lacksAddress ? peers[0].UsesTls : cluster.Url.UsesTls;
         if (peers.Any(listener => listener.UsesTls != usesTls))
             throw flags.Invalid("listen-peer-urls", "must have the scheme of --initial-advertise-peer-urls");
         var profile = new MemberProfile(cluster.Name, usesTls) { ClientUrls = AdvertisedUrls() };
-        Plan = new MemberPlan(profile, cluster.Founders, isNew) { LacksAddress = lacksAddress };
+        Plan = new MemberPlan(profile, cluster.Founders, isNew)
+        {
+            LacksAddress = lacksAddress,
+            AdvertisedAddress = cluster.AdvertisedAddress,
+        };
+        IsAddressCertain = !lacksAddress && (cluster.AdvertisedAddress is null || !hasData);
         PeerTls = usesTls ? EtcdTls.ForPeers(flags, directory, Plan.Addresses) : null;
         var servesTls = ClientListeners.Concat(metrics).Any(listener => listener.UsesTls);
         ClientTls = servesTls ? EtcdTls.ForClients(flags, directory) : null;
@@ -57,6 +62,9 @@ internal sealed class EtcdSettings
 
     /// <summary>How the member founds or joins its cluster.</summary>
     public MemberPlan Plan { get; }
+
+    /// <summary>Whether the member's address in the <see cref="Options"/> counts, whatever its data says.</summary>
+    public bool IsAddressCertain { get; }
 
     public IReadOnlyList<(EndPoint EndPoint, bool UsesTls)> ClientListeners { get; }
 
@@ -177,7 +185,7 @@ internal sealed class EtcdSettings
             : throw _flags.Invalid(flag, "may have 1024 characters");
     }
 
-    private (InitialCluster Cluster, bool IsNew) ReadCluster(bool hasData)
+    private (InitialCluster Cluster, bool IsNew) ReadCluster(bool hasData, HostComparer hosts)
     {
         var isNew = _flags["initial-cluster-state"] switch
         {
@@ -196,7 +204,11 @@ internal sealed class EtcdSettings
         }
 
         InitialCluster Parse(string? members) => InitialCluster.Parse(
-            _flags["name"], members, _flags["initial-advertise-peer-urls"], _flags["initial-cluster-token"]);
+            _flags["name"], members, _flags.Given("initial-advertise-peer-urls"), _flags["initial-cluster-token"],
+            IsSameHost);
+
+        // A restart must not depend on the name server. The stored members show which of the two hosts counts.
+        bool IsSameHost(string listed, string advertised) => hasData || hosts.AreSame(listed, advertised);
     }
 
     /// <summary>The <c>RAFTKV_</c> variables set the options for which etcd has no flag.</summary>

@@ -44,6 +44,11 @@ internal readonly record struct EtcdUrl(bool UsesTls, HostPort Address)
     public static EtcdUrl Choose(IEnumerable<EtcdUrl> urls) =>
         urls.OrderBy(url => url.IsLoopback).ThenBy(url => $"{url}", StringComparer.Ordinal).First();
 
+    /// <summary>Whether only a name server can tell if this URL and another lead to the same place.</summary>
+    public bool MayBeAliasOf(EtcdUrl other) =>
+        this != other && UsesTls == other.UsesTls && Address.Port == other.Address.Port
+        && !(IPAddress.IsValid(Address.Host) && IPAddress.IsValid(other.Address.Host));
+
     /// <summary>Where to listen for this URL. As in Go, 0.0.0.0 includes IPv6.</summary>
     /// <exception cref="UsageException">The host is a name.</exception>
     public IPEndPoint ToEndPoint(string flag) => new(

@@ -6,7 +6,7 @@ namespace RaftKv.Node.Startup;
 
 /// <summary>The members that etcd's flags name, with the ids that they get as founders.</summary>
 /// <param name="Name">This member's name.</param>
-/// <param name="Url">This member's peer URL.</param>
+/// <param name="Url">This member's peer URL, as <c>--initial-cluster</c> spells it.</param>
 /// <param name="Founders">All members.</param>
 internal sealed record InitialCluster(string Name, EtcdUrl Url, Configuration Founders)
 {
@@ -16,6 +16,9 @@ internal sealed record InitialCluster(string Name, EtcdUrl Url, Configuration Fo
     /// <summary>This member's address.</summary>
     public string Address => $"{Url.Address}";
 
+    /// <summary>The address in <c>--initial-advertise-peer-urls</c>, if it is spelt differently.</summary>
+    public string? AdvertisedAddress { get; private init; }
+
     /// <summary>This member's id.</summary>
     public NodeId Self => Founders.Members.First(member => member.Address == Address).Id;
 
@@ -24,20 +27,27 @@ internal sealed record InitialCluster(string Name, EtcdUrl Url, Configuration Fo
     /// <param name="members"><c>--initial-cluster</c>.</param>
     /// <param name="peerUrls"><c>--initial-advertise-peer-urls</c>.</param>
     /// <param name="token"><c>--initial-cluster-token</c>.</param>
+    /// <param name="isSameHost">Compares this member's hosts in the two flags; by default, they must be equal.</param>
     /// <exception cref="UsageException">A value is invalid, or they do not fit together.</exception>
-    public static InitialCluster Parse(string? name, string? members, string? peerUrls, string? token)
+    public static InitialCluster Parse(
+        string? name, string? members, string? peerUrls, string? token, Func<string, string, bool>? isSameHost = null)
     {
         name = CheckName(name ?? "default");
         var ownUrls = (peerUrls ?? "http://localhost:2380").Split(',');
-        var own = EtcdUrl.Choose(ownUrls.Select(url => EtcdUrl.Parse(url, PeerUrls)));
-        var all = members is null ? [(name, own)] : ReadMembers(members);
+        var advertised = EtcdUrl.Choose(ownUrls.Select(url => EtcdUrl.Parse(url, PeerUrls)));
+        var all = members is null ? [(name, advertised)] : ReadMembers(members);
+        var listed = all.Where(member => member.Name == name).Select(member => member.Url).FirstOrDefault(advertised);
+        var isAlias = peerUrls is not null && listed.MayBeAliasOf(advertised)
+            && isSameHost?.Invoke(listed.Address.Host, advertised.Address.Host) == true;
+        // All founders must derive the same cluster, so the spelling that they share counts.
+        var own = isAlias ? listed : advertised;
         if (Problem(all, name, own) is { } problem)
             throw new UsageException($"--initial-cluster {problem}.");
         var founders = MemberPlan.Founders(
             all.Select(member => ($"{member.Url.Address}", new MemberProfile(member.Name, own.UsesTls))),
             token ?? "etcd-cluster");
         return ConfigurationCodec.LengthOf(founders) <= ConfigurationCodec.MaxBytes / 2
-            ? new InitialCluster(name, own, founders)
+            ? new InitialCluster(name, own, founders) { AdvertisedAddress = isAlias ? $"{advertised.Address}" : null }
             : throw new UsageException(
                 $"--initial-cluster is too long: names and URLs may take {ConfigurationCodec.MaxBytes / 2} bytes.");
     }

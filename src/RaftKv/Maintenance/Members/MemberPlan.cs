@@ -17,6 +17,12 @@ internal sealed record MemberPlan(MemberProfile Profile, Configuration Initial, 
     public bool LacksAddress { get; init; }
 
     /// <summary>
+    /// The address that the member advertises, if <see cref="Initial"/> gives it another host. That host is either
+    /// another name of the same machine, or the place from which the member has moved.
+    /// </summary>
+    public string? AdvertisedAddress { get; init; }
+
+    /// <summary>
     /// Whether the member is the server of a class. Its options name its cluster and its first id. They never say that
     /// the cluster exists, so it waits to be added if the running cluster has no member at its address.
     /// </summary>
@@ -29,6 +35,19 @@ internal sealed record MemberPlan(MemberProfile Profile, Configuration Initial, 
 
     /// <summary>The addresses of the members, as far as the node knows them.</summary>
     public MemberAddresses Addresses { get; } = new();
+
+    /// <summary>Chooses the address of a member that has data.</summary>
+    /// <param name="configured">Its address in the options, which is that in <see cref="Initial"/>.</param>
+    /// <param name="stored">Its address among the stored members; <see langword="null"/> if that is unknown.</param>
+    public string AddressAtRestart(string configured, string? stored)
+    {
+        if (stored is null)
+            return configured;
+        if (LacksAddress)
+            return stored;
+        var hasMoved = !stored.Equals(configured, StringComparison.OrdinalIgnoreCase);
+        return hasMoved ? AdvertisedAddress ?? configured : configured;
+    }
 
     /// <summary>The plan of a class's server, whose options are the same at every start.</summary>
     /// <param name="self">The id in its options.</param>

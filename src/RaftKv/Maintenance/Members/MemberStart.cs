@@ -33,7 +33,7 @@ internal static class MemberStart
                 throw new ForeignStorageException(
                     options.Directory, $"belongs to {owner.Node.Name} at {known.Address}, not to {server.Address}");
             plan.Addresses.Learn(stored ?? plan.Initial, LogIndex.Zero);
-            var address = (plan.LacksAddress ? stored?.Find(owner.Node)?.Address : null) ?? server.Address;
+            var address = plan.AddressAtRestart(server.Address, stored?.Find(owner.Node)?.Address);
             return await OpenAsync(options with { Server = options.Server with { Address = address } }, platform);
         }
 

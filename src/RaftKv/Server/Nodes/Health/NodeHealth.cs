@@ -57,6 +57,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
 
+    /// <summary>The node's address, if that has changed since its start.</summary>
+    public string? MovedTo { get; set; }
+
     /// <summary>Whether the node runs with etcd's flags, so that its operator uses etcdctl.</summary>
     public bool HasEtcdFlags { get; set; }
 
@@ -135,7 +138,7 @@ internal sealed class NodeHealth : IDisposable
         // With etcd's flags, only other members dial the address. A restore without flags stores etcd's default one.
         if (HasEtcdFlags && !HasPeers)
             return null;
-        var (id, address) = (_node.Options.Id, _node.Options.Address);
+        var (id, address) = (_node.Options.Id, MovedTo ?? _node.Options.Address);
         var known = Rafts.Select(raft => raft.Configuration.Find(raft.Id)?.Address)
             .FirstOrDefault(stored => stored is not null && Differs(stored, address));
         if (known is null)
