@@ -18,7 +18,8 @@ internal interface IPeerClient : IAsyncDisposable
 /// <param name="Name">Its name.</param>
 /// <param name="Start">Starts the servers.</param>
 /// <param name="Connect">Connects so many callers to the servers.</param>
-internal sealed record Peer(string Name, Action<LoopbackCluster> Start, Func<LoopbackMember[], int, IPeerClient> Connect)
+internal sealed record Peer(
+    string Name, Action<LoopbackCluster> Start, Func<LoopbackMember[], int, IPeerClient> Connect)
 {
     private const int Heartbeat = 60;
     private const int Election = 300;
