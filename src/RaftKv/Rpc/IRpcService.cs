@@ -16,4 +16,11 @@ internal interface IRpcService
     /// <returns>The problem with the message, which closes the connection; otherwise <see langword="null"/>.</returns>
     string? OnMessage(in Frame message, Hello sender) =>
         $"{sender.From} sent a message to service {message.Route.Service.Value}, which takes none";
+
+    /// <summary>Notes that more of a long message from another server has arrived, but not all of it.</summary>
+    /// <param name="begun">The header, and the body so far. Its checksum is not verified yet.</param>
+    /// <param name="sender">The sender, as it has introduced itself.</param>
+    void OnPartOfMessage(in Frame begun, Hello sender)
+    {
+    }
 }

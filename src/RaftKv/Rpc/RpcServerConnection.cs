@@ -185,6 +185,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
             LastActivity = _server.Accepted.NextActivity();
         if (!_closed && _reader.BufferedBytes > 0)
             _server.Accepted.LimitMemory(this);
+        if (!_closed && _reader.BufferedBytes >= Frame.HeaderBytes)
+            HandlePart(Frame.Peek(_reader.Buffered));
     }
 
     /// <inheritdoc/>
@@ -243,6 +245,13 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         (FrameKind.PeerMessage, { From.Value: > 0 } peer) => _server.Find(frame.Route)?.OnMessage(frame, peer),
         _ => $"the dialler sent an unexpected {frame.Kind}",
     };
+
+    private void HandlePart(in Frame begun)
+    {
+        if (begun.Kind == FrameKind.PeerMessage && _peer is { From.Value: > 0 } peer
+            && !RpcIdentity.AreForeign(_server.Founding(), peer.Founding))
+            _server.Find(begun.Route)?.OnPartOfMessage(begun, peer);
+    }
 
     private string? HandleHello(in Frame frame)
     {

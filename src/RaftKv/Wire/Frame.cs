@@ -65,12 +65,18 @@ internal readonly ref struct Frame(FrameKind kind, Route route, ulong correlatio
     /// <returns>Whether the checksum is correct.</returns>
     public static bool TryOpen(ReadOnlySpan<byte> bytes, out Frame frame)
     {
+        frame = Peek(bytes);
+        return BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumOffset..]) == Checksum(bytes);
+    }
+
+    /// <summary>Reads a header and as much of the body as there is, without verifying the checksum.</summary>
+    public static Frame Peek(ReadOnlySpan<byte> bytes)
+    {
         var route = new Route(
             new(BinaryPrimitives.ReadUInt16LittleEndian(bytes[6..])),
             new(BinaryPrimitives.ReadInt32LittleEndian(bytes[8..])));
-        frame = new Frame(
+        return new Frame(
             (FrameKind)bytes[4], route, BinaryPrimitives.ReadUInt64LittleEndian(bytes[12..]), bytes[HeaderBytes..]);
-        return BinaryPrimitives.ReadUInt32LittleEndian(bytes[ChecksumOffset..]) == Checksum(bytes);
     }
 
     private static uint Checksum(ReadOnlySpan<byte> frame) =>

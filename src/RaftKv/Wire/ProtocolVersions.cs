@@ -42,8 +42,14 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose servers renew several leases with one command.</summary>
     public const int WithSharedRenewals = 7;
 
+    /// <summary>
+    /// The first version that reports the progress of slow requests and messages. It changes nothing that is stored, so
+    /// the log does not record it.
+    /// </summary>
+    public const int WithProgress = 8;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithCheckedTimers);
+    public static ProtocolVersions Supported { get; } = new(1, WithProgress);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)

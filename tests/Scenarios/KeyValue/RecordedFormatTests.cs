@@ -12,7 +12,7 @@ public sealed class RecordedFormatTests
 
     [Fact]
     public void The_store_knows_the_protocol_versions_of_the_network() => Assert.Equal(
-        (ProtocolVersions.Supported.Newest, ProtocolVersions.WithCheckedTimers),
+        (ProtocolVersions.WithSharedRenewals, ProtocolVersions.WithCheckedTimers),
         (RecordedFormat.Newest, RecordedFormat.OfCheckedRecords));
 
     [Theory]

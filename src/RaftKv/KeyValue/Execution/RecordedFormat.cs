@@ -9,7 +9,7 @@ internal sealed class RecordedFormat
     /// <summary>The protocol version of release 0.5.0.</summary>
     public const int OfCheckedRecords = 7;
 
-    /// <summary>The newest version whose rules this code knows.</summary>
+    /// <summary>The newest version that has changed the rules of the log.</summary>
     public const int Newest = 7;
 
     /// <summary>The version; 0 until the log has recorded one.</summary>

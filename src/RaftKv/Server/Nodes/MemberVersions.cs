@@ -21,7 +21,7 @@ internal sealed class MemberVersions(IReplica replica, RaftNodeOptions options, 
     /// node that is not upgraded yet.
     /// </summary>
     public bool AwaitRecord =>
-        Recorded < VersionOf(Raft.Id) && !options.NodesReturn && VersionOf(Raft.Id) >= ProtocolVersions.WithParts;
+        Recorded < OwnFormat && !options.NodesReturn && OwnFormat >= ProtocolVersions.WithParts;
 
     /// <summary>The version that all members have, if the log can record it and has not done so; otherwise 0.</summary>
     public int DueRecord
@@ -30,7 +30,7 @@ internal sealed class MemberVersions(IReplica replica, RaftNodeOptions options, 
         {
             if (!AwaitRecord)
                 return 0;
-            var common = VersionOf(Raft.Id);
+            var common = OwnFormat;
             foreach (var member in Raft.Configuration.Members)
                 common = Math.Min(common, VersionOf(member.Id));
             return common > Recorded && common >= ProtocolVersions.WithParts ? common : 0;
@@ -106,6 +106,9 @@ internal sealed class MemberVersions(IReplica replica, RaftNodeOptions options, 
     private Raft Raft => replica.Raft;
 
     private int Recorded => replica.Owner.RecordedProtocol;
+
+    /// <summary>A record shuts older releases out, so a version that changes only the network gets none.</summary>
+    private int OwnFormat => Math.Min(options.Versions.Newest, KeyValue.RecordedFormat.Newest);
 
     private bool AllHave(int version)
     {
