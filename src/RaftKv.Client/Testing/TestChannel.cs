@@ -29,7 +29,7 @@ internal sealed class TestChannel(
         open?.Dispose();
     }
 
-    public Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<RpcResult> CallAsync(KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
             return Failed(RpcOutcome.NotSent, "cancelled before it was sent");
@@ -51,7 +51,7 @@ internal sealed class TestChannel(
     }
 
     public Task<RpcResult> CallAsync(
-        AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken) =>
         Failed(RpcOutcome.NotSent, "a test store has no network");
 
     // There is no other leader.

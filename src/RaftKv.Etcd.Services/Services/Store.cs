@@ -46,6 +46,7 @@ internal sealed class Store
                 Founding = () => Node.Founding,
                 IsEtcdApi = true,
                 Observer = observer,
+                LocalProgress = () => RequestStates.At(Replica),
                 AttemptTimeout = AttemptTimeout,
                 Incarnation = () => Node.Incarnation,
                 OperationTimeout = limits.RequestTimeout,

@@ -2,12 +2,11 @@ using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
-using RaftKv.Wire;
 
 namespace RaftKv.Client;
 
 /// <summary>The requests of a Clerk that concern servers instead of keys. They need no session.</summary>
-internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, GroupClient store)
+internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions options, ClerkLoop loop, GroupClient store)
 {
     /// <inheritdoc cref="Clerk.GetStatusAsync"/>
     public async ValueTask<ServerStatus> GetStatusAsync(string server, CancellationToken cancellationToken)
@@ -31,22 +30,27 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
     }
 
     /// <summary>Reads the pieces of a snapshot from one server.</summary>
+    /// <param name="server">The server.</param>
+    /// <param name="isBackup">Whether the server counts the snapshot as a backup.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <param name="hasSuccessor">See <see cref="SnapshotDownload.HasSuccessor"/>.</param>
+    /// <param name="atLeast">See <see cref="SnapshotDownload.AtLeast"/>.</param>
     public async IAsyncEnumerable<InstallSnapshot> ReadPiecesAsync(
-        string server, bool isBackup, [EnumeratorCancellation] CancellationToken cancellationToken)
+        string server, bool isBackup, [EnumeratorCancellation] CancellationToken cancellationToken,
+        Func<Task<bool>>? hasSuccessor = null, SnapshotId atLeast = default)
     {
         RequireEndpoint(server);
-        var piece = await ReadPieceAsync(server, new SnapshotRequest(SnapshotId.None, 0), cancellationToken);
-        var next = 0L;
-        do
+        using var download = new SnapshotDownload(time, options, store, server, isBackup, cancellationToken)
         {
-            piece = await ReadPieceAsync(server, new(piece.Snapshot, next, isBackup), cancellationToken);
-            if (piece.Data.IsEmpty || (piece.Offset != next && piece.Offset != 0))
-                throw new ClerkUnavailableException($"{server} sent an unexpected piece: {piece}.");
-            next = piece.Offset + piece.Data.Length;
-            options.SnapshotProgress?.Invoke(next, piece.TotalBytes);
+            HasSuccessor = hasSuccessor,
+            AtLeast = atLeast,
+        };
+        while (!download.IsComplete)
+        {
+            var piece = await loop.RunAsync(download.NextAsync);
+            options.SnapshotProgress?.Invoke(piece.Offset + piece.Data.Length, piece.TotalBytes);
             yield return piece;
         }
-        while (next < piece.TotalBytes);
     }
 
     public async ValueTask<ClusterMembers> AskMembersAsync(
@@ -66,8 +70,7 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
             using var either = CancellationTokenSource.CreateLinkedTokenSource(callers, store.Closing);
             var budget = store.Attempts.NewBudget(options.OperationTimeout, either.Token);
             var (reply, inDoubt) = await store.Attempts.SettleAsync(
-                (channel, timeout) => channel.CallAsync(request, TimeoutOf(request, timeout, budget), budget.Stop),
-                budget);
+                (channel, timeout) => channel.CallAsync(request, timeout, budget.Stop), budget);
             return reply?.Status switch
             {
                 KvStatus.Ok => reply,
@@ -78,54 +81,6 @@ internal sealed class AdministrationCalls(ClerkOptions options, ClerkLoop loop, 
                     throw ClerkFailures.OutcomeUnknown(request, reply.Detail),
                 _ => throw ClerkFailures.Rejected(request, reply.Result),
             };
-        });
-
-    /// <summary>
-    /// An attempt on a new connection gets little time. That is too risky for a request that must not be repeated,
-    /// because a time-out leaves its outcome unknown.
-    /// </summary>
-    private TimeSpan TimeoutOf(AdministrationRequest request, TimeSpan usual, OperationBudget budget)
-    {
-        if (request.IsRepeatable)
-            return usual;
-        var left = budget.TimeLeft;
-        return left < options.AttemptTimeout ? left : options.AttemptTimeout;
-    }
-
-    private Task<InstallSnapshot> ReadPieceAsync(string server, SnapshotRequest request, CancellationToken callers) =>
-        loop.RunAsync(async () =>
-        {
-            store.RequireOpen();
-            using var either = CancellationTokenSource.CreateLinkedTokenSource(callers, store.Closing);
-            var budget = NewBudget();
-            while (!budget.IsOver)
-            {
-                var result = await store.Attempts.ChannelTo(server)
-                    .CallAsync(request, options.AttemptTimeout, budget.Stop);
-                switch (result)
-                {
-                    case { Reply: { Status: KvStatus.Ok, Value: { } bytes } }
-                        when SnapshotPieceCodec.TryDecode(bytes.Span, out var piece):
-                        return piece;
-                    case { Reply.Status: KvStatus.Busy }:
-                        // The server writes the snapshot to its disk. That may take minutes, but it answers.
-                        budget = NewBudget();
-                        await budget.FailedAsync(pause: true);
-                        break;
-                    case { Reply.Status: KvStatus.Rejected }:
-                        throw ClerkFailures.Rejected(request, result.Reply.Result);
-                    case { Outcome: RpcOutcome.Refused or RpcOutcome.Rejected }:
-                        throw new ClerkRefusedException(result.Reason!);
-                    default:
-                        budget.Problems.Add(server, result);
-                        await budget.FailedAsync(pause: true);
-                        break;
-                }
-            }
-
-            throw ClerkFailures.GivenUp(request, budget, inDoubt: false, callers, store.Closing);
-
-            OperationBudget NewBudget() => store.Attempts.NewBudget(options.OperationTimeout, either.Token);
         });
 
     private void RequireEndpoint(string server)

@@ -92,11 +92,7 @@ public sealed partial class Clerk
     /// <exception cref="KvRejectedException">This client may not read snapshots.</exception>
     public IAsyncEnumerable<InstallSnapshot> ReadSnapshotAsync(
         string server, CancellationToken cancellationToken = default) =>
-        ReadPiecesAsync(server, isBackup: true, cancellationToken);
+        _administration.ReadPiecesAsync(server, isBackup: true, cancellationToken);
 
     internal AdministrationCalls Administration => _administration;
-
-    internal IAsyncEnumerable<InstallSnapshot> ReadPiecesAsync(
-        string server, bool isBackup, CancellationToken cancellationToken) =>
-        _administration.ReadPiecesAsync(server, isBackup, cancellationToken);
 }

@@ -51,7 +51,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
         _store = new GroupClient(_platform, options, address => open(_platform, address, options));
         _shards = new ShardRouter(_platform, options, _loop, _store, address => Open(_platform, address, options));
         _operations = new OperationRunner(_platform, options, _loop, _store, _shards);
-        _administration = new AdministrationCalls(options, _loop, _store);
+        _administration = new AdministrationCalls(_platform.Time, options, _loop, _store);
         _lockWaiters = new LockWaiters(options.Rpc.MaxRequestsInFlight);
     }
 
@@ -66,7 +66,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     public static Clerk InNode(
         NodePlatform platform, ClerkOptions options, string address, Func<KvCommand, ValueTask<KvReply>> server) =>
         new(platform, options, (on, to, with) =>
-            to == address ? new LocalChannel(on, server, Open(on, to, with)) : Open(on, to, with));
+            to == address ? new LocalChannel(on, server, Open(on, to, with), with.LocalProgress) : Open(on, to, with));
 
     /// <summary>How many requests this Clerk has retried, at the same or another server. For metrics.</summary>
     public long Retries => _store.Attempts.Retries;

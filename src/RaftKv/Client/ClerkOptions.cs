@@ -26,6 +26,15 @@ public sealed record ClerkOptions
     /// <summary>For a Clerk inside a node: gets each write with its ids, before the first attempt.</summary>
     internal Action<KeyValue.KvCommand>? Sending { get; init; }
 
+    /// <summary>For a Clerk inside a node: whether the commands at its own server are worth waiting for.</summary>
+    internal Func<RequestState>? LocalProgress { get; init; }
+
+    /// <summary>
+    /// How long an attempt that advances may last, even beyond <see cref="OperationTimeout"/>. It is for background
+    /// work, which would only begin the same request again.
+    /// </summary>
+    internal TimeSpan AdvancingTimeout { get; init; }
+
     /// <summary>Gets the received and the total bytes of a snapshot that the Clerk reads, after each piece.</summary>
     internal Action<long, long>? SnapshotProgress { get; init; }
 
@@ -45,10 +54,10 @@ public sealed record ClerkOptions
     internal Action? RoundFailed { get; init; }
 
     /// <summary>
-    /// The time-out of one attempt at one server. It is a quarter of this until the server has welcomed the Clerk, so
-    /// that a hanging server costs little time; a server whose last connection opened slowly gets up to all of it. If
-    /// the leader answers nothing for a tenth of this, the Clerk asks the other servers whether it has a successor.
-    /// For a read or a watch, it begins anew while large replies arrive from that server. Default 1 s.
+    /// How long a request may make no progress at one server before the Clerk tries the next. A request that is still
+    /// travelling, or that the leader works on, is not repeated. A server that has not welcomed the Clerk yet gets a
+    /// quarter of this time, or up to all of it if its last connection opened slowly. If the leader answers nothing for
+    /// a tenth of it, the Clerk asks the other servers whether it has a successor. Default 1 s.
     /// </summary>
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
@@ -141,5 +150,6 @@ public sealed record ClerkOptions
         Incarnation = Incarnation,
         Trust = Trust,
         IsEtcdApi = IsEtcdApi,
+        ProgressInterval = AttemptTimeout / 4,
     };
 }

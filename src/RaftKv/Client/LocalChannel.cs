@@ -11,14 +11,16 @@ namespace RaftKv.Client;
 /// <param name="platform">The node's platform.</param>
 /// <param name="server">Executes a command.</param>
 /// <param name="connection">A connection to the same server, for the rare requests of administrators.</param>
+/// <param name="progress">Says whether the commands at the server are worth waiting for.</param>
 internal sealed class LocalChannel(
-    NodePlatform platform, Func<KvCommand, ValueTask<KvReply>> server, IKvChannel connection) : IKvChannel
+    NodePlatform platform, Func<KvCommand, ValueTask<KvReply>> server, IKvChannel connection,
+    Func<RequestState>? progress = null) : IKvChannel
 {
-    private readonly LocalCalls _calls = new(platform);
+    private readonly LocalCalls _calls = new(platform, progress);
 
     public bool IsOpen => true;
 
-    public Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<RpcResult> CallAsync(KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
     {
         if (cancellationToken.IsCancellationRequested)
             return Task.FromResult(RpcResult.Failed(RpcOutcome.NotSent, "cancelled before it was sent"));
@@ -26,7 +28,7 @@ internal sealed class LocalChannel(
     }
 
     public Task<RpcResult> CallAsync(
-        AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken) =>
         connection.CallAsync(request, timeout, cancellationToken);
 
     // The node's own server ends its commands when it learns of another leader.

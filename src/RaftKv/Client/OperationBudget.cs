@@ -67,6 +67,9 @@ internal sealed class OperationBudget
     /// <summary>Whether every server that may answer has refused the Clerk.</summary>
     public bool IsRefused => Problems.AllRefuse(_operation?.Servers ?? _known.Addresses);
 
+    /// <summary>Whether every attempt goes to the same server.</summary>
+    public bool HasOneServer => (_operation?.Servers ?? _known.Addresses).Count == 1;
+
     /// <summary>The remaining time.</summary>
     public TimeSpan TimeLeft => _timeout == Timeout.InfiniteTimeSpan
         ? TimeSpan.MaxValue

@@ -64,14 +64,14 @@ internal sealed class RetryLoop : IDisposable
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
         KvCommand command, OperationBudget budget, Func<bool>? isNeeded = null) =>
         SettleAsync(
-            (channel, timeout) => SendAsync(channel, WithWaitLeft(command, budget), timeout, budget), budget,
+            (channel, timeout) => channel.CallAsync(WithWaitLeft(command, budget), timeout, budget.Stop), budget,
             isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero, isNeeded);
 
     /// <summary>Settles a write of a session.</summary>
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
         KvCommand write, ClerkSession session, OperationBudget budget) =>
         SettleAsync(
-            (channel, timeout) => SendAsync(channel, session.WithAcknowledgement(write), timeout, budget), budget,
+            (channel, timeout) => channel.CallAsync(session.WithAcknowledgement(write), timeout, budget.Stop), budget,
             isProbed: budget.Servers is null);
 
     /// <summary>Tries one server after another until a response settles the request.</summary>
@@ -84,7 +84,7 @@ internal sealed class RetryLoop : IDisposable
     /// attempt without a response may have been applied, or may still be.
     /// </returns>
     public async Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
-        Func<IKvChannel, TimeSpan, Task<RpcResult>> attempt, OperationBudget budget, bool isProbed = false,
+        Func<IKvChannel, CallTimeout, Task<RpcResult>> attempt, OperationBudget budget, bool isProbed = false,
         Func<bool>? isNeeded = null)
     {
         var inDoubt = false;
@@ -95,7 +95,12 @@ internal sealed class RetryLoop : IDisposable
             var channel = budget.Servers is null ? _channels.To(address) : _channels.ToChosen(address);
             var patience = AttemptTimeoutAt(channel) + budget.WaitLeft;
             var timeout = left < patience ? left : patience;
-            var call = attempt(channel, timeout);
+            var call = attempt(channel, new CallTimeout(timeout)
+            {
+                Silence = _options.AttemptTimeout,
+                Longest = left > _options.AdvancingTimeout ? left : _options.AdvancingTimeout,
+                IsOnlyServer = budget.HasOneServer,
+            });
             var waits = isProbed && !call.IsCompleted;
             if (waits)
                 Probe.Begin();
@@ -117,19 +122,20 @@ internal sealed class RetryLoop : IDisposable
             inDoubt |= LeavesDoubt(result);
             budget.Problems.SomeWereSent |= result.Outcome != RpcOutcome.NotSent;
             _servers.Learn(result.Reply?.Members, hasLeader: result.Reply?.LeaderAddress is not null);
-            if (budget.Servers is { } servers && status != KvStatus.Busy)
+            var stays = status == KvStatus.Busy || result.KeepsServer;
+            if (budget.Servers is { } servers && !stays)
                 servers.MoveOn();
-            else if (status != KvStatus.Busy && result.Outcome != RpcOutcome.Cancelled)
+            else if (!stays && result.Outcome != RpcOutcome.Cancelled)
                 _leader.MoveOn(address, result.Reply?.LeaderAddress);
             // If the leader's own address is out of reach, only a new connection through a load balancer gets there.
             var isWrongServer = status == KvStatus.NotLeader
-                || (result.Outcome == RpcOutcome.TimedOut && timeout == patience);
+                || (result.Outcome == RpcOutcome.TimedOut && timeout == patience && !stays);
             if (isWrongServer && _servers.MayBeBalanced(address))
                 _channels.Retire(address, channel);
             // An attempt that was cut short by the end of the operation says nothing about the server.
             if (timeout == patience || budget.TimeLeft > TimeSpan.Zero || budget.Problems.IsEmpty)
                 budget.Problems.Add(address, result);
-            await budget.FailedAsync(pause: status == KvStatus.Busy);
+            await budget.FailedAsync(pause: stays);
             if (!budget.IsOver)
                 Retries++;
         }
@@ -149,11 +155,6 @@ internal sealed class RetryLoop : IDisposable
         var toOpenAndAnswer = 2 * channel.TimeToOpen;
         return TimeSpan.FromTicks(Math.Clamp(toOpenAndAnswer.Ticks, (whole / 4).Ticks, whole.Ticks));
     }
-
-    private static Task<RpcResult> SendAsync(
-        IKvChannel channel, KvCommand command, TimeSpan timeout, OperationBudget budget) => command.Request.IsReadOnly
-        ? channel.ReadAsync(command, timeout, budget.TimeLeft, budget.Stop)
-        : channel.CallAsync(command, timeout, budget.Stop);
 
     /// <summary>A retry of a watch that waited for its whole time again would outlast the operation.</summary>
     private static KvCommand WithWaitLeft(KvCommand command, OperationBudget budget) => budget.Wait <= TimeSpan.Zero

@@ -35,16 +35,12 @@ internal sealed class ShardConnections(Func<string, RpcChannel> open)
 
         public TimeSpan TimeToOpen => connection.TimeToOpen;
 
-        public Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
-            connection.CallAsync(shard, command, timeout, longest: timeout, cancellationToken);
+        public Task<RpcResult> CallAsync(KvCommand command, CallTimeout timeout, CancellationToken cancellationToken) =>
+            connection.CallAsync(shard, command, timeout, cancellationToken);
 
         public Task<RpcResult> CallAsync(
-            AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
+            AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken) =>
             connection.CallAsync(shard, request, timeout, cancellationToken);
-
-        public Task<RpcResult> ReadAsync(
-            KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken) =>
-            connection.CallAsync(shard, command, timeout, longest, cancellationToken);
 
         public void AbandonCommands() => connection.AbandonCommands(shard);
 

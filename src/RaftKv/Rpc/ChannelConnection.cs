@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Wire;
 
@@ -8,10 +9,12 @@ namespace RaftKv.Rpc;
 /// A connection of an <see cref="RpcChannel"/>, and the calls that wait for their responses on it. Use it on the loop
 /// only.
 /// </summary>
-internal sealed class ChannelConnection : IRpcDialerOwner, IDisposable
+internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposable
 {
     private readonly TimeProvider _time;
     private readonly RpcOptions _options;
+    private readonly RequestQueue _requests;
+    private readonly CallProgress _progress;
     private ulong _lastCorrelation;
 
     // When a call first timed out since anything has arrived; null if none has.
@@ -23,7 +26,9 @@ internal sealed class ChannelConnection : IRpcDialerOwner, IDisposable
         _time = platform.Time;
         _options = options;
         Dialer = new RpcDialer(platform, self, address, expected, options, this);
-        Calls = new PendingCalls(platform, OnTimeout);
+        Calls = new PendingCalls(platform, this);
+        _requests = new RequestQueue(Dialer, _time, options.MaxWaitingBytes);
+        _progress = new CallProgress(_time);
         LongPolls = new LongPolls(platform.Time);
     }
 
@@ -32,6 +37,9 @@ internal sealed class ChannelConnection : IRpcDialerOwner, IDisposable
     public PendingCalls Calls { get; }
 
     public LongPolls LongPolls { get; }
+
+    /// <summary>The length of the requests of all <see cref="Calls"/>.</summary>
+    public long RequestBytes { get; private set; }
 
     /// <summary>Whether the server has answered any call in time.</summary>
     public bool HasAnswered { get; private set; }
@@ -44,13 +52,35 @@ internal sealed class ChannelConnection : IRpcDialerOwner, IDisposable
     /// may only be slow, and TCP notices if it is dead.
     /// </summary>
     public bool IsSilentFor(TimeSpan time) =>
-        _overdueSince is { } since && _time.GetElapsedTime(since) >= time && !Dialer.HasUnsentBytes;
+        _overdueSince is { } since && _time.GetElapsedTime(since) >= time && Dialer.UnsentBytes == 0;
 
-    /// <summary>Adds a call. Do so before it can get a result.</summary>
-    public Task<RpcResult> Add(ulong correlation, bool expectsBytes, GroupId? commandOf)
+    /// <summary>Sends a request, and waits for the end of its call.</summary>
+    public Task<RpcResult> CallAsync(
+        ulong correlation, ReadOnlySpan<byte> frame, CallRequest request, CallTimeout timeout,
+        CancellationToken cancellationToken)
     {
         _lastCorrelation = correlation;
-        return Calls.Add(correlation, expectsBytes, commandOf);
+        RequestBytes += frame.Length;
+        // Add the call before sending. The dial may fail at once, and that must end the call.
+        var call = Calls.Add(correlation, request with { Bytes = frame.Length });
+        if (!_requests.TrySend(correlation, frame))
+        {
+            LongPolls.Remove(correlation);
+            Calls.Complete(correlation, Full("the send buffer is full"));
+        }
+
+        Calls.Limit(correlation, timeout, cancellationToken);
+        return call;
+    }
+
+    /// <summary>The result of a call that finds no room. The calls before it find out if the server is dead.</summary>
+    public RpcResult Full(string reason) => new(RpcOutcome.NotSent, null, reason) { KeepsServer = Dialer.IsReady };
+
+    /// <inheritdoc/>
+    public void Opened()
+    {
+        _progress.AdvanceAll();
+        _requests.Flush();
     }
 
     /// <inheritdoc/>
@@ -60,18 +90,24 @@ internal sealed class ChannelConnection : IRpcDialerOwner, IDisposable
         _overdueSince = null;
         HasAnswered |= Calls.Contains(frame.Correlation);
         LongPolls.Remove(frame.Correlation);
+        if (frame.Kind is FrameKind.Response or FrameKind.Rejection)
+            _progress.AdvanceAfter(frame.Correlation);
         switch (frame.Kind)
         {
+            case FrameKind.Progress:
+                if (ProgressReport.TryRead(frame.Body, out var report, out error))
+                    _progress.Add(report);
+                break;
             // Only its call knew the format of a late response.
             case FrameKind.Response when HasEnded(frame.Correlation):
                 break;
-            case FrameKind.Response when Calls.ExpectsBytes(frame.Correlation):
+            case FrameKind.Response when Calls.RequestOf(frame.Correlation).ExpectsBytes:
                 Calls.Complete(
                     frame.Correlation, new RpcResult(RpcOutcome.Replied, null, null) { Body = frame.Body.ToArray() });
                 break;
             case FrameKind.Response:
                 if (ReplyCodec.TryRead(frame.Body, out var reply, out error))
-                    Calls.Complete(frame.Correlation, RpcResult.Replied(reply));
+                    Answer(frame.Correlation, reply);
                 break;
             case FrameKind.Rejection:
                 if (ReplyCodec.TryReadRejection(frame.Body, out var reason, out error))
@@ -91,11 +127,28 @@ internal sealed class ChannelConnection : IRpcDialerOwner, IDisposable
     public void ReceivedPartOfLargeFrame()
     {
         _overdueSince = null;
-        Calls.NoteProgress();
+        _progress.AdvanceAll();
     }
 
     /// <inheritdoc/>
-    public bool Wants(ulong correlation) => Calls.Contains(correlation);
+    public long? AdvancedAt(ulong correlation, bool isOnlyServer) => _progress.AdvancedAt(correlation, isOnlyServer);
+
+    /// <inheritdoc/>
+    public RpcResult Ending(ulong correlation, in CallRequest request, in RpcResult result)
+    {
+        RequestBytes -= request.Bytes;
+        if (result is { Outcome: RpcOutcome.TimedOut, KeepsServer: false } && Dialer.IsReady)
+            _overdueSince ??= _time.GetTimestamp();
+        if (_requests.Remove(correlation))
+        {
+            LongPolls.Remove(correlation);
+            return AsUnsent(result);
+        }
+
+        if (request.IsCancellable && result.Outcome is RpcOutcome.TimedOut or RpcOutcome.Cancelled)
+            SendCancellation(correlation);
+        return result;
+    }
 
     /// <inheritdoc/>
     public void Lost(in RpcResult failure)
@@ -109,17 +162,41 @@ internal sealed class ChannelConnection : IRpcDialerOwner, IDisposable
     public void Dispose()
     {
         Dialer.Dispose();
+        _requests.Dispose();
         Calls.Dispose();
         Lost(RpcResult.Failed(RpcOutcome.ConnectionLost, "the channel was closed"));
     }
 
-    private RpcResult OnTimeout()
+    private void Answer(ulong correlation, KvReply reply)
     {
-        // Before the welcome, the request was not sent and never will be: see Wants.
-        if (!Dialer.IsReady)
-            return RpcResult.Failed(RpcOutcome.NotSent, "no handshake in time");
-        _overdueSince ??= _time.GetTimestamp();
-        return RpcResult.Failed(RpcOutcome.TimedOut, "no response in time");
+        var isReferral = reply is { Status: KvStatus.NotLeader, LeaderAddress: not null };
+        var group = isReferral ? Calls.RequestOf(correlation).CommandOf : null;
+        var queued = isReferral ? _requests.Unsent() : [];
+        Calls.Complete(correlation, RpcResult.Replied(reply));
+        // The queued writes of that group would cross the link only to get the same answer.
+        foreach (var next in queued)
+        {
+            var request = Calls.RequestOf(next);
+            if (request.IsWrite && request.CommandOf == group && _requests.Contains(next))
+                Calls.Complete(next, RpcResult.Replied(reply));
+        }
+    }
+
+    private RpcResult AsUnsent(in RpcResult result) => result.Outcome switch
+    {
+        RpcOutcome.TimedOut when !Dialer.IsReady => RpcResult.Failed(RpcOutcome.NotSent, "no handshake in time"),
+        RpcOutcome.TimedOut or RpcOutcome.ConnectionLost => result with { Outcome = RpcOutcome.NotSent },
+        RpcOutcome.Cancelled => result with { Outcome = RpcOutcome.NotSent, KeepsServer = true },
+        _ => result,
+    };
+
+    private void SendCancellation(ulong correlation)
+    {
+        if (!Dialer.IsReady || Dialer.Version < ProtocolVersions.WithProgress)
+            return;
+        Span<byte> frame = stackalloc byte[Frame.HeaderBytes];
+        Frame.Seal(frame, FrameKind.Cancellation, default, correlation);
+        Dialer.Send(frame);
     }
 
     private bool HasEnded(ulong correlation) =>

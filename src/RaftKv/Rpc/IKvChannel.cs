@@ -16,19 +16,11 @@ internal interface IKvChannel : IDisposable
     /// Sends a command once. Waits for the response, the end of the connection, the cancellation or
     /// <paramref name="timeout"/>. A failure is a result, not an exception.
     /// </summary>
-    Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken);
-
-    /// <summary>
-    /// Sends a command that changes nothing. Its time-out begins anew while large replies arrive, but it ends after
-    /// <paramref name="longest"/>. The read may be queued behind them, and a retry would double the work.
-    /// </summary>
-    Task<RpcResult> ReadAsync(
-        KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken) =>
-        CallAsync(command, timeout, cancellationToken);
+    Task<RpcResult> CallAsync(KvCommand command, CallTimeout timeout, CancellationToken cancellationToken);
 
     /// <summary>Sends an administrator's request once, like a command.</summary>
     Task<RpcResult> CallAsync(
-        AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken);
+        AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken);
 
     /// <summary>Ends the commands without a response as if they had timed out, because another server leads.</summary>
     void AbandonCommands();

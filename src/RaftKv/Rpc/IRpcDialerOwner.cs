@@ -11,16 +11,15 @@ internal interface IRpcDialerOwner
     /// <summary>Handles a frame from a connection that was welcomed.</summary>
     void Received(in Frame frame);
 
-    /// <summary>Notes that more of a large frame has arrived, perhaps all of it.</summary>
+    /// <summary>Notes that more of a frame has arrived that takes its time, perhaps all of it.</summary>
     void ReceivedPartOfLargeFrame()
     {
     }
 
-    /// <summary>
-    /// Whether a frame that was queued before the welcome must still be sent. It must not if its call has ended and
-    /// reported that the request was not sent.
-    /// </summary>
-    bool Wants(ulong correlation);
+    /// <summary>Notes that the server has welcomed a connection.</summary>
+    void Opened()
+    {
+    }
 
     /// <summary>
     /// Handles a connection that has closed or could not be opened. The frames given to Send were not sent, unless the

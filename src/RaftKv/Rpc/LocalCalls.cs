@@ -7,21 +7,38 @@ namespace RaftKv.Rpc;
 /// Gives calls to the node's own server what calls on a connection have: a time-out and a cancellation. Use it on the
 /// loop only.
 /// </summary>
-internal sealed class LocalCalls(NodePlatform platform) : IDisposable
+internal sealed class LocalCalls : ICallOwner, IDisposable
 {
-    private readonly PendingCalls _calls =
-        new(platform, static () => RpcResult.Failed(RpcOutcome.TimedOut, "no response in time"));
-
+    private readonly TimeProvider _time;
+    private readonly Func<RequestState>? _progress;
+    private readonly PendingCalls _calls;
     private ulong _last;
 
+    /// <param name="platform">The loop and the clock.</param>
+    /// <param name="progress">Says what the server would report on a connection.</param>
+    public LocalCalls(NodePlatform platform, Func<RequestState>? progress = null)
+    {
+        _time = platform.Time;
+        _progress = progress;
+        _calls = new PendingCalls(platform, this);
+    }
+
+    /// <inheritdoc/>
+    public long? AdvancedAt(ulong correlation, bool isOnlyServer) => _progress?.Invoke() switch
+    {
+        RequestState.Advancing => _time.GetTimestamp(),
+        RequestState.Following when isOnlyServer => _time.GetTimestamp(),
+        _ => null,
+    };
+
     /// <summary>Waits for a reply, the cancellation or the time-out. A failure is a result, not an exception.</summary>
-    public Task<RpcResult> WaitAsync(ValueTask<KvReply> reply, TimeSpan timeout, CancellationToken cancellationToken)
+    public Task<RpcResult> WaitAsync(ValueTask<KvReply> reply, CallTimeout timeout, CancellationToken cancellationToken)
     {
         if (reply.IsCompletedSuccessfully)
             return Task.FromResult(RpcResult.Replied(reply.Result));
         var number = ++_last;
         var call = _calls.Add(number);
-        _calls.Limit(number, timeout, extension: TimeSpan.Zero, cancellationToken);
+        _calls.Limit(number, timeout, cancellationToken);
         Complete(number, reply);
         return call;
     }

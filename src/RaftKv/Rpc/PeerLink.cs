@@ -116,9 +116,6 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     }
 
     /// <inheritdoc/>
-    public bool Wants(ulong correlation) => true;
-
-    /// <inheritdoc/>
     public void Lost(in RpcResult failure)
     {
         // A peer that closes each connection at once must not make this server spin.

@@ -9,43 +9,49 @@ namespace RaftKv.Rpc;
 /// it on the loop only.
 /// </summary>
 /// <param name="platform">The loop and the clock.</param>
-/// <param name="expired">Returns the result of a call whose time is over.</param>
-internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expired) : IDisposable
+/// <param name="owner">Knows the progress of the calls.</param>
+internal sealed class PendingCalls(NodePlatform platform, ICallOwner owner) : IDisposable
 {
+    private static readonly RpcResult _silent = RpcResult.Failed(RpcOutcome.TimedOut, "no response in time");
+
+    private static readonly RpcResult _tooSlow = new(
+        RpcOutcome.TimedOut, null, "the request advanced, but the network or the cluster was too slow")
+    {
+        KeepsServer = true,
+    };
+
     private readonly Dictionary<ulong, PendingCall> _calls = [];
     private readonly PriorityQueue<ulong, (long Deadline, ulong Correlation)> _deadlines = new();
     private ITimer? _timer;
-    private long? _progressAt;
     private long _timerDue = long.MaxValue;
 
     /// <summary>The number of calls.</summary>
     public int Count => _calls.Count;
 
+    private ICallOwner Owner => owner;
+
     /// <summary>Whether a call has no result yet.</summary>
     public bool Contains(ulong correlation) => _calls.ContainsKey(correlation);
 
-    /// <summary>Whether a call expects any bytes and not a <see cref="KeyValue.KvReply"/>.</summary>
-    public bool ExpectsBytes(ulong correlation) =>
-        _calls.TryGetValue(correlation, out var call) && call.ExpectsBytes;
+    /// <summary>The request of a call; default if the call has a result.</summary>
+    public CallRequest RequestOf(ulong correlation) => _calls.GetValueOrDefault(correlation)?.Request ?? default;
 
     /// <summary>Adds a call. Do so before it can get a result.</summary>
-    public Task<RpcResult> Add(ulong correlation, bool expectsBytes = false, GroupId? commandOf = null)
+    public Task<RpcResult> Add(ulong correlation, in CallRequest request = default)
     {
-        var call = new PendingCall(this, correlation) { ExpectsBytes = expectsBytes, CommandOf = commandOf };
+        var call = new PendingCall(this, correlation) { Request = request };
         _calls.Add(correlation, call);
         return call.Task;
     }
 
-    /// <summary>Lets the time-out of each call begin anew, as far as its extension allows.</summary>
-    public void NoteProgress() => _progressAt = platform.Time.GetTimestamp();
-
     /// <summary>Ends a call after a time, or when the caller cancels. Does nothing if it has a result.</summary>
-    public void Limit(ulong correlation, TimeSpan timeout, TimeSpan extension, CancellationToken cancellationToken)
+    public void Limit(ulong correlation, in CallTimeout timeout, CancellationToken cancellationToken)
     {
         if (!_calls.TryGetValue(correlation, out var call))
             return;
-        (call.Timeout, call.Extension) = (timeout, extension);
-        var deadline = Deadline.After(platform.Time, timeout);
+        call.Timeout = timeout;
+        call.BeganAt = platform.Time.GetTimestamp();
+        var deadline = Deadline.After(platform.Time, timeout.First);
         // Drop the deadlines of calls that have ended, or they would pile up for a whole time-out.
         _ = TryPeekDeadline(out _, out _);
         _deadlines.Enqueue(correlation, (deadline, correlation));
@@ -76,9 +82,9 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
     /// <summary>Ends the time of a group's commands now, in their order.</summary>
     public void ExpireCommands(GroupId group)
     {
-        var commands = _calls.Where(call => call.Value.CommandOf == group).Select(call => call.Key).Order().ToArray();
+        var commands = _calls.Keys.Where(correlation => RequestOf(correlation).CommandOf == group).Order().ToArray();
         foreach (var correlation in commands)
-            Complete(correlation, expired());
+            Complete(correlation, _silent);
     }
 
     /// <inheritdoc/>
@@ -105,24 +111,24 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
             }
 
             _deadlines.Dequeue();
-            if (!TryExtend(correlation, deadline))
-                Complete(correlation, expired());
+            ExtendOrExpire(correlation);
         }
     }
 
-    private bool TryExtend(ulong correlation, long deadline)
+    private void ExtendOrExpire(ulong correlation)
     {
-        if (_progressAt is not { } progressAt)
-            return false;
         var call = _calls[correlation];
-        var allowed = call.Extension - platform.Time.GetElapsedTime(deadline);
-        var wanted = call.Timeout - platform.Time.GetElapsedTime(progressAt);
-        var granted = wanted < allowed ? wanted : allowed;
-        if (granted <= TimeSpan.Zero)
-            return false;
-        call.Extension = allowed - granted;
-        _deadlines.Enqueue(correlation, (Deadline.After(platform.Time, granted), correlation));
-        return true;
+        var time = platform.Time;
+        var wanted = owner.AdvancedAt(correlation, call.Timeout.IsOnlyServer) is { } at && at > call.BeganAt
+            ? call.Timeout.Silence - time.GetElapsedTime(at)
+            : TimeSpan.Zero;
+        var allowed = call.Timeout.Longest - time.GetElapsedTime(call.BeganAt);
+        if (wanted <= TimeSpan.Zero)
+            Complete(correlation, _silent);
+        else if (allowed <= TimeSpan.Zero)
+            Complete(correlation, _tooSlow);
+        else
+            _deadlines.Enqueue(correlation, (Deadline.After(time, wanted < allowed ? wanted : allowed), correlation));
     }
 
     /// <summary>Finds the earliest deadline of the calls in progress.</summary>
@@ -157,15 +163,11 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
     {
         private readonly TaskCompletionSource<RpcResult> _completion = new();
 
-        public bool ExpectsBytes { get; init; }
+        public CallRequest Request { get; init; }
 
-        /// <summary>The group of a command; <see langword="null"/> for other requests.</summary>
-        public GroupId? CommandOf { get; init; }
+        public CallTimeout Timeout { get; set; }
 
-        public TimeSpan Timeout { get; set; }
-
-        /// <summary>How much later the deadline may still become.</summary>
-        public TimeSpan Extension { get; set; }
+        public long BeganAt { get; set; }
 
         public CancellationTokenRegistration Cancellation { get; set; }
 
@@ -176,7 +178,7 @@ internal sealed class PendingCalls(NodePlatform platform, Func<RpcResult> expire
         public void Complete(in RpcResult result)
         {
             Cancellation.Unregister();
-            _completion.SetResult(result);
+            _completion.SetResult(calls.Owner.Ending(correlation, Request, result));
         }
     }
 }

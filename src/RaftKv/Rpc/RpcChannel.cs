@@ -17,13 +17,18 @@ internal sealed class RpcChannel : IKvChannel
     /// <summary>The longest silence before a new connection, in connect time-outs.</summary>
     private const int MostSilenceFactor = 8;
 
+    /// <summary>With so many bytes of unanswered requests, renewals take a connection of their own.</summary>
+    private const int BulkBytes = 64 * 1024;
+
     private readonly RpcOptions _options;
     private readonly GroupId _group;
     private readonly Func<ChannelConnection> _connect;
+    private readonly Func<RpcChannel> _openAnother;
     private readonly FrameWriter _frames;
     private readonly PollChannels _pollChannels;
     private readonly List<ChannelConnection> _former = [];
     private ChannelConnection _current;
+    private RpcChannel? _urgent;
     private int _silenceFactor = 1;
     private TimeSpan _earlierTimeToOpen;
     private ulong _lastCorrelation;
@@ -46,8 +51,8 @@ internal sealed class RpcChannel : IKvChannel
         _connect = () => new ChannelConnection(platform, self, address, expected, options);
         _current = _connect();
         _frames = new FrameWriter(options.MaxBodyBytes);
-        _pollChannels = new PollChannels(
-            options.MaxRequestsInFlight, () => new RpcChannel(platform, self, address, expected, options, group));
+        _openAnother = () => new RpcChannel(platform, self, address, expected, options, group);
+        _pollChannels = new PollChannels(options.MaxRequestsInFlight, _openAnother);
     }
 
     /// <summary>The number of calls that wait for a response.</summary>
@@ -69,38 +74,45 @@ internal sealed class RpcChannel : IKvChannel
     /// <remarks>
     /// If the server was unreachable a moment ago, the call fails at once, so that the caller can try another server.
     /// </remarks>
-    public Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken) =>
-        CallAsync(_group, command, timeout, longest: timeout, cancellationToken);
+    public Task<RpcResult> CallAsync(KvCommand command, CallTimeout timeout, CancellationToken cancellationToken) =>
+        CallAsync(_group, command, timeout, cancellationToken);
 
-    /// <inheritdoc/>
-    public Task<RpcResult> ReadAsync(
-        KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken) =>
-        CallAsync(_group, command, timeout, longest, cancellationToken);
-
-    /// <summary>Sends a command to a group. <see cref="IKvChannel.ReadAsync"/> explains the two times.</summary>
+    /// <summary>Sends a command to a group, like the other overload.</summary>
     public Task<RpcResult> CallAsync(
-        GroupId group, KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken)
+        GroupId group, KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
+        if (IsUrgent(command) && _current.RequestBytes >= BulkBytes)
+        {
+            _urgent ??= _openAnother();
+            // A full server may refuse a second connection.
+            if (_urgent._current.Dialer.IsUsable)
+                return _urgent.CallHereAsync(group, command, timeout, cancellationToken);
+        }
+
         var isBeyondShare = IsLongPoll(command) && LongPolls >= _pollChannels.ShareOfFirst;
         if ((isBeyondShare ? _pollChannels.FindFree() : this) is { } channel)
-            return channel.CallHereAsync(group, command, timeout, longest, cancellationToken);
+            return channel.CallHereAsync(group, command, timeout, cancellationToken);
         // The caller pauses and stays with this server. When its wait is over, it asks without waiting.
         var problem = $"this Clerk already has {_pollChannels.Limit} watches and waiting queries at the server";
         return Task.FromResult(RpcResult.Replied(new KvReply(KvStatus.Busy, problem)));
     }
 
+    /// <summary>Whether a lease or a session may end while this command waits. A renewal needs a session.</summary>
+    private static bool IsUrgent(KvCommand command) =>
+        command.Operation is KvOperation.KeepLease or KvOperation.KeepAlive or KvOperation.OpenSession;
+
     private static bool IsLongPoll(KvCommand command) =>
         command.Operation is KvOperation.Watch or KvOperation.Query && command.Request.Time > TimeSpan.Zero;
 
     private Task<RpcResult> CallHereAsync(
-        GroupId group, KvCommand command, TimeSpan timeout, TimeSpan longest, CancellationToken cancellationToken)
+        GroupId group, KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
     {
         RenewConnection();
         if (command.Request.IsOfEtcd && !IsOpen
             && (AllKeysRules.AreNeededBy(command.Request) || AllKeysRules.PutsLowKey(command.Request)))
             return SendWhenOpenAsync(group, command, timeout, cancellationToken);
-        var call = SendAsync(group, command, timeout, cancellationToken, longest - timeout);
+        var call = SendAsync(group, command, timeout, cancellationToken);
         return command.Request.IsOfEtcd && !IsOpen ? RepeatIfTooNewAsync() : call;
 
         // The server's version is known only when the connection is open.
@@ -108,7 +120,7 @@ internal sealed class RpcChannel : IKvChannel
         {
             var result = await call;
             return result.Reply?.Status == KvStatus.Rejected && LacksEtcdRules && !_disposed
-                ? await SendAsync(group, command, timeout, cancellationToken)
+                ? await SendAsync(group, command, timeout.First, cancellationToken)
                 : result;
         }
     }
@@ -119,17 +131,17 @@ internal sealed class RpcChannel : IKvChannel
 
     /// <summary>Opens the connection first, because an older server would not refuse this command.</summary>
     private async Task<RpcResult> SendWhenOpenAsync(
-        GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+        GroupId group, KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
     {
-        var opening = await CallAsync(new StatusRequest(), timeout, cancellationToken);
+        var opening = await CallAsync(new StatusRequest(), timeout.First, cancellationToken);
+        var rest = timeout with { Longest = timeout.Longest - timeout.First };
         return IsOpen
-            ? await SendAsync(group, command, timeout, cancellationToken)
+            ? await SendAsync(group, command, rest, cancellationToken)
             : RpcResult.Failed(RpcOutcome.NotSent, opening.Reason ?? "the connection was closed");
     }
 
     private Task<RpcResult> SendAsync(
-        GroupId group, KvCommand command, TimeSpan timeout, CancellationToken cancellationToken,
-        TimeSpan extension = default)
+        GroupId group, KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
     {
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
             return Task.FromResult(failure);
@@ -152,8 +164,14 @@ internal sealed class RpcChannel : IKvChannel
         if (!CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group))
             return Failed(RpcOutcome.TooLarge, problem);
         if (IsLongPoll(command))
-            _current.LongPolls.Add(correlation, timeout);
-        return Call(correlation, frame, timeout, cancellationToken, commandOf: group, extension: extension);
+            _current.LongPolls.Add(correlation, timeout.First);
+        var request = new CallRequest
+        {
+            CommandOf = group,
+            IsWrite = !command.Request.IsReadOnly,
+            IsCancellable = command.Operation == KvOperation.Query && !IsLongPoll(command),
+        };
+        return _current.CallAsync(correlation, frame, request, timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
@@ -166,28 +184,29 @@ internal sealed class RpcChannel : IKvChannel
             connection.Calls.ExpireCommands(group);
         foreach (var channel in _pollChannels.All())
             channel.AbandonCommands(group);
+        _urgent?.AbandonCommands(group);
     }
 
     /// <summary>Sends an administrator's request, like a command.</summary>
     public Task<RpcResult> CallAsync(
-        AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken) =>
+        AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken) =>
         CallAsync(_group, request, timeout, cancellationToken);
 
     /// <summary>Sends an administrator's request to a group, like the other overload.</summary>
     public Task<RpcResult> CallAsync(
-        GroupId group, AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+        GroupId group, AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken)
     {
         RenewConnection();
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
             return Task.FromResult(failure);
         var correlation = ++_lastCorrelation;
         var frame = AdministrationCodec.Write(_frames, correlation, request, group);
-        return Call(correlation, frame, timeout, cancellationToken);
+        return _current.CallAsync(correlation, frame, default, timeout, cancellationToken);
     }
 
     /// <summary>Sends any bytes to a service, and returns those of the response.</summary>
     public Task<RpcResult> CallAsync(
-        Route route, ReadOnlyMemory<byte> request, TimeSpan timeout, CancellationToken cancellationToken)
+        Route route, ReadOnlyMemory<byte> request, CallTimeout timeout, CancellationToken cancellationToken)
     {
         RenewConnection();
         if (ReasonToFailNow(timeout, cancellationToken) is { } failure)
@@ -197,37 +216,20 @@ internal sealed class RpcChannel : IKvChannel
         var correlation = ++_lastCorrelation;
         request.Span.CopyTo(_frames.Begin(request.Length));
         var frame = _frames.Seal(FrameKind.Request, correlation, route);
-        return Call(correlation, frame, timeout, cancellationToken, isBytes: true);
+        return _current.CallAsync(correlation, frame, new() { ExpectsBytes = true }, timeout, cancellationToken);
     }
 
-    private RpcResult? ReasonToFailNow(TimeSpan timeout, CancellationToken cancellationToken)
+    private RpcResult? ReasonToFailNow(CallTimeout timeout, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
-        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout.First, TimeSpan.Zero, nameof(timeout));
         if (cancellationToken.IsCancellationRequested)
             return RpcResult.Failed(RpcOutcome.NotSent, "cancelled before it was sent");
         if (!_current.Dialer.IsUsable)
             return _current.Dialer.LastFailure with { Outcome = NeverSent(_current.Dialer.LastFailure.Outcome) };
         return _current.Calls.Count >= _options.MaxRequestsInFlight
-            ? RpcResult.Failed(RpcOutcome.NotSent, $"{_current.Calls.Count} requests are already in flight")
+            ? _current.Full($"{_current.Calls.Count} requests are already in flight")
             : null;
-    }
-
-    private Task<RpcResult> Call(
-        ulong correlation, ReadOnlySpan<byte> frame, TimeSpan timeout, CancellationToken cancellationToken,
-        bool isBytes = false, GroupId? commandOf = null, TimeSpan extension = default)
-    {
-        // Add the call before sending. The dial may fail during Send, and that must end the call.
-        var connection = _current;
-        var call = connection.Add(correlation, isBytes, commandOf);
-        if (!connection.Dialer.Send(frame))
-        {
-            connection.LongPolls.Remove(correlation);
-            connection.Calls.Complete(correlation, RpcResult.Failed(RpcOutcome.NotSent, "the send buffer is full"));
-        }
-
-        connection.Calls.Limit(correlation, timeout, extension, cancellationToken);
-        return call;
     }
 
     /// <summary>Closes the connections. Calls without a response end as lost.</summary>
@@ -239,6 +241,7 @@ internal sealed class RpcChannel : IKvChannel
         foreach (var connection in _former.Append(_current).ToArray())
             connection.Dispose();
         _pollChannels.Dispose();
+        _urgent?.Dispose();
     }
 
     /// <summary>

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
-using RaftKv.Diagnostics;
 using RaftKv.Platform;
 using RaftKv.Wire;
 
@@ -65,8 +64,8 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     /// <summary>The protocol version of the last connection; 0 if there was none.</summary>
     public int Version { get; private set; }
 
-    /// <summary>Whether the peer has not taken all that was sent.</summary>
-    public bool HasUnsentBytes => _connection?.UnsentBytes > 0;
+    /// <summary>See <see cref="IConnection.UnsentBytes"/>.</summary>
+    public int UnsentBytes => _connection?.UnsentBytes ?? 0;
 
     /// <summary>Whether this side has learned its cluster since the handshake, and the peer has another.</summary>
     public bool LeadsToOtherCluster => IsReady && _self.IsForeign(_welcome);
@@ -117,6 +116,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     public void Received(ReadOnlySpan<byte> bytes)
     {
         var connection = _connection;
+        var framesBefore = _reader.FramesRead;
         while (_reader.TryRead(ref bytes, out var frame))
         {
             if (frame.Body.Length >= LargeFrameBytes)
@@ -130,7 +130,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
             if (_connection != connection)
                 return;
         }
-        if (_reader.BufferedBytes >= LargeFrameBytes)
+        if (_reader.BufferedBytes >= LargeFrameBytes || (IsReady && _reader.FramesRead == framesBefore))
             _owner.ReceivedPartOfLargeFrame();
         if (_reader.Error is { } error)
             Fail(error);
@@ -219,33 +219,16 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         _welcomeTimer.Stop();
         _welcomeTimeout.Reset();
         RpcLog.Connected(_logger, _address);
-        var waiting = _waiting.AsSpan(0, DropUnwanted());
+        var waiting = _waiting.AsSpan(0, _waitingBytes);
         (_waiting, _waitingBytes) = ([], 0);
         if (waiting.Length == 0 || _connection!.Send(waiting))
-            return;
-        IsReady = false;
-        Fail("the waiting frames exceed the send buffer");
-    }
-
-    /// <returns>The length of the remaining frames.</returns>
-    private int DropUnwanted()
-    {
-        var kept = 0;
-        for (var next = 0; next < _waitingBytes;)
         {
-            var frame = _waiting.AsSpan(next, _waitingBytes - next);
-            _ = Frame.CheckHeader(frame, int.MaxValue, out var bodyBytes);
-            frame = frame[..(Frame.HeaderBytes + bodyBytes)];
-            next += frame.Length;
-            if (!Frame.TryOpen(frame, out var opened))
-                throw new InvariantViolationException("frames wait as they were written", $"kind {opened.Kind}");
-            if (!_owner.Wants(opened.Correlation))
-                continue;
-            frame.CopyTo(_waiting.AsSpan(kept));
-            kept += frame.Length;
+            _owner.Opened();
+            return;
         }
 
-        return kept;
+        IsReady = false;
+        Fail("the waiting frames exceed the send buffer");
     }
 
     private void Fail(

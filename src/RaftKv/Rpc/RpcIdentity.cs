@@ -32,6 +32,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>See <see cref="Hello.IsEtcdApi"/>.</summary>
     public bool IsEtcdApi { get; init; }
 
+    /// <summary>See <see cref="Hello.ProgressInterval"/>.</summary>
+    public TimeSpan ProgressInterval { get; init; }
+
     /// <summary>See <see cref="Hello.MemoryBytes"/>.</summary>
     public long MemoryBytes { get; init; }
 
@@ -52,6 +55,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
         Versions = Versions with { Oldest = Math.Clamp(LeastProtocol(), Versions.Oldest, Versions.Newest) },
         IsSharded = IsSharded,
         IsEtcdApi = IsEtcdApi,
+        ProgressInterval = ProgressInterval,
         MemoryBytes = MemoryBytes,
         Incarnation = Incarnation?.Invoke() ?? 0,
     };

@@ -14,6 +14,7 @@ internal sealed class RpcReply : IClientFlow
     private RpcServerConnection? _connection;
     private bool _isLongPoll;
     private bool _isQueued;
+    private bool _isHeld;
 
     internal RpcReply(RpcServerConnection connection, ulong correlation, int requestBytes) =>
         (_connection, _correlation, _memoryBytes) = (connection, correlation, ObjectsBytes + requestBytes);
@@ -42,6 +43,17 @@ internal sealed class RpcReply : IClientFlow
 
     /// <summary>Whether the request changes nothing. Then a response that is too large leaves no doubt.</summary>
     public bool IsRead { get; set; }
+
+    /// <summary>Says whether the request is worth waiting for. Without it, the client's attempt times out.</summary>
+    public Func<RequestState>? Progress { get; set; }
+
+    /// <summary>What the next report says about this request.</summary>
+    public RequestState State => _isHeld ? RequestState.Advancing
+        : _isLongPoll || Progress is null ? RequestState.Stalled
+        : Progress();
+
+    /// <summary>Whether the client has said that the caller has gone. It does so for queries.</summary>
+    public bool IsCancelled { get; private set; }
 
     /// <inheritdoc/>
     public bool IsUnwanted => _connection is not { IsClosed: false };
@@ -78,6 +90,13 @@ internal sealed class RpcReply : IClientFlow
         _connection!.LongPolls++;
         return _connection.Closing;
     }
+
+    /// <summary>Keeps the client waiting, however long the work takes.</summary>
+    /// <returns><see langword="false"/> if the client gets no reports, or has too many requests here.</returns>
+    public bool TryHold() => _isHeld = _connection is { CanHoldRequests: true };
+
+    /// <summary>Sets <see cref="IsCancelled"/>. The request still needs a response.</summary>
+    public void Cancel() => IsCancelled = true;
 
     /// <summary>Notes that the client reads a snapshot. Returns whether that is new for its connection.</summary>
     public bool BeginsToReadSnapshot()

@@ -43,6 +43,12 @@ internal readonly record struct RpcResult(RpcOutcome Outcome, KvReply? Reply, st
     /// <summary>Whether the connection has failed because of TLS.</summary>
     public TlsFault TlsFault { get; init; }
 
+    /// <summary>
+    /// Whether the failure is no reason to try another server: the caller has gone, its time ended while the call
+    /// advanced, or earlier calls fill the connection.
+    /// </summary>
+    public bool KeepsServer { get; init; }
+
     /// <summary>A call with a response.</summary>
     public static RpcResult Replied(KvReply reply) => new(RpcOutcome.Replied, reply, null);
 

@@ -20,11 +20,11 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     private readonly ITimer _strangerTimer;
     private readonly CancellationTokenSource _closing = new();
     private ReplyQueue? _replyQueue;
+    private ProgressReporter? _reporter;
     private MemoryShare? _share;
     private StallDetector _stalls;
     private Hello? _peer;
     private long? _welcomedAt;
-    private ulong _lastRequest;
     private int _unanswered;
     private long _waitingBytes;
     private long _queuedBytes;
@@ -59,8 +59,17 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     public long LastActivity { get; private set; }
 
     /// <summary>Whether a client was welcomed so recently that its first request may still be on its way.</summary>
-    public bool IsNewClient => Kind == DiallerKind.Client && _lastRequest == 0 && _welcomedAt is { } since
+    public bool IsNewClient => Kind == DiallerKind.Client && LastRequest == 0 && _welcomedAt is { } since
         && _server.Platform.Time.GetElapsedTime(since) < _server.Options.ConnectTimeout;
+
+    /// <summary>The correlation number of the last request.</summary>
+    public ulong LastRequest { get; private set; }
+
+    /// <summary>Whether a frame has begun to arrive.</summary>
+    public bool HasPartOfFrame => _reader.BufferedBytes > 0;
+
+    /// <summary>Whether the client gets reports of progress, and slow requests leave room for its others.</summary>
+    public bool CanHoldRequests => _reporter is not null && _unanswered <= _server.Options.MaxRequestsInFlight / 4;
 
     /// <summary>Whether the dialler is waiting for a response.</summary>
     public bool IsAwaitingReply => _unanswered > 0;
@@ -187,6 +196,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
             _server.Accepted.LimitMemory(this);
         if (!_closed && _reader.BufferedBytes >= Frame.HeaderBytes)
             HandlePart(Frame.Peek(_reader.Buffered));
+        _reporter?.Received();
     }
 
     /// <inheritdoc/>
@@ -216,6 +226,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         _strangerTimer.Dispose();
         _connection.Dispose();
         _server.Accepted.Remove(this);
+        _reporter?.Dispose();
         _replyQueue?.Dispose();
         _closing.Cancel();
         _closing.Dispose();
@@ -223,6 +234,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
 
     internal void Answer(ReadOnlySpan<byte> frame)
     {
+        _reporter?.Remove(Frame.Peek(frame).Correlation);
         _unanswered--;
         if (Assertions.AreOn && (LongPolls < 0 || LongPolls > _unanswered))
             throw Assertions.Failed($"a connection counts {LongPolls} long polls among {_unanswered} requests");
@@ -242,6 +254,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         (_, { Founding: not 0 } peer) when RpcIdentity.AreForeign(_server.Founding(), peer.Founding) =>
             $"the dialler belongs to another cluster '{peer.ClusterId}'",
         (FrameKind.Request, _) => HandleRequest(frame),
+        (FrameKind.Cancellation, _) => HandleCancellation(frame),
         (FrameKind.PeerMessage, { From.Value: > 0 } peer) => _server.Find(frame.Route)?.OnMessage(frame, peer),
         _ => $"the dialler sent an unexpected {frame.Kind}",
     };
@@ -273,6 +286,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (_server.Accepted.Admit(this) is { } full)
             return full;
         _welcomedAt = _server.Platform.Time.GetTimestamp();
+        var version = _server.Self.Versions.CommonWith(hello.Versions);
+        if (hello.ProgressInterval > TimeSpan.Zero && version >= ProtocolVersions.WithProgress)
+            _reporter = new ProgressReporter(this, _server.Platform.Time, hello.ProgressInterval);
         Send(WriteWelcome(_server.Frames, hello));
         _server.Welcomed(hello.From, hello.Address);
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;
@@ -305,12 +321,12 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     {
         // Ignore a repeated request. If it were refused, the caller would apply the refusal to the first one. Callers
         // use ascending numbers.
-        if (frame.Correlation <= _lastRequest)
+        if (frame.Correlation <= LastRequest)
             return null;
         // The server may have welcomed the dialler before it knew its own incarnation.
         if (_server.Self.HasOtherIncarnation(_peer!))
             return RpcIdentity.OtherIncarnation(_server.Self.Node);
-        _lastRequest = frame.Correlation;
+        LastRequest = frame.Correlation;
         var reply = new RpcReply(this, frame.Correlation, frame.Body.Length);
         if (_unanswered++ >= _server.Options.MaxRequestsInFlight)
         {
@@ -319,6 +335,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
             return null;
         }
 
+        _reporter?.Add(frame.Correlation, reply);
         if (_server.Find(frame.Route) is { } service)
             service.OnRequest(frame, reply);
         else
@@ -326,7 +343,13 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         return null;
     }
 
-    private void Send(ReadOnlySpan<byte> frame)
+    private string? HandleCancellation(in Frame frame)
+    {
+        _reporter?.Find(frame.Correlation)?.Cancel();
+        return null;
+    }
+
+    internal void Send(ReadOnlySpan<byte> frame)
     {
         if (_connection.Send(frame))
         {

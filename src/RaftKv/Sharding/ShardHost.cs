@@ -47,6 +47,7 @@ public sealed partial class ShardHost : IDisposable
             Trust = _trust,
             AttemptTimeout = _interval,
             OperationTimeout = 4 * _interval,
+            AdvancingTimeout = 100 * _interval,
             Rpc = node.Rpc,
         });
         controller.Settings.BecomeController(WhyForbidden);

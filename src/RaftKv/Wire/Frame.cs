@@ -56,7 +56,7 @@ internal readonly ref struct Frame(FrameKind kind, Route route, ulong correlatio
             return "the address answers in HTTP; give the address of a node, not that of its etcd API or its metrics";
         if (length > (uint)maxBodyBytes)
             return $"a frame has {length} bytes, but the limit is {maxBodyBytes}";
-        return kind is < (ushort)FrameKind.Hello or > (ushort)FrameKind.PeerMessage
+        return kind is < (ushort)FrameKind.Hello or > (ushort)FrameKind.Cancellation
             ? $"a frame has the unknown kind {kind}"
             : null;
     }

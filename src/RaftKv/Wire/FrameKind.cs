@@ -22,4 +22,13 @@ internal enum FrameKind : byte
 
     /// <summary>A one-way message between servers.</summary>
     PeerMessage = 6,
+
+    /// <summary>A <see cref="ProgressReport"/>, for a client that has asked for them in its hello.</summary>
+    Progress = 7,
+
+    /// <summary>
+    /// The caller of the request with the same correlation number has gone. The server still responds, but may skip the
+    /// work. It has no body, and exists since <see cref="ProtocolVersions.WithProgress"/>.
+    /// </summary>
+    Cancellation = 8,
 }

@@ -35,6 +35,9 @@ internal sealed record Hello(
     /// <summary>Whether the dialler forwards the calls of a member's etcd API. Older releases do not say it.</summary>
     public bool IsEtcdApi { get; init; }
 
+    /// <summary>How often a client wants a <see cref="ProgressReport"/>; zero: never.</summary>
+    public TimeSpan ProgressInterval { get; init; }
+
     /// <summary>Creates the frame.</summary>
     public ReadOnlySpan<byte> Write(FrameWriter frames) =>
         Body.Write(frames, FrameKind.Hello, 0, new Protocol.Hello
@@ -50,6 +53,7 @@ internal sealed record Hello(
             Sharded = IsSharded,
             Life = Incarnation,
             EtcdApi = IsEtcdApi,
+            ProgressMs = uint.CreateSaturating(Math.Ceiling(ProgressInterval.TotalMilliseconds)),
         });
 
     /// <summary>Decodes the body of a frame.</summary>
@@ -78,6 +82,7 @@ internal sealed record Hello(
                 IsSharded = parsed.Sharded,
                 Incarnation = parsed.Life,
                 IsEtcdApi = parsed.EtcdApi,
+                ProgressInterval = TimeSpan.FromMilliseconds(parsed.ProgressMs),
             };
         return hello is not null;
     }

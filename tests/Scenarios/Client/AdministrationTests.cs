@@ -25,14 +25,14 @@ public sealed class AdministrationTests : IDisposable
     }
 
     [Fact]
-    public void A_change_on_a_new_connection_gets_a_whole_attempt_time_out()
+    public void A_change_on_a_new_connection_gets_a_whole_attempt_timeout_once_it_is_sent()
     {
         _world.Silent.Add("a");
         _world.AnswerAdministrator = _ => Reply(KvStatus.Rejected, detail: "n4 is already a member");
 
         Assert.Throws<KvRejectedException>(() => _world.Within(0, Change(_world.Clerk())));
 
-        Assert.Equal(_world.Options.AttemptTimeout, _world.AdministratorsTimeout);
+        Assert.Equal(_world.Options.AttemptTimeout, _world.AdministratorsTimeout.Silence);
     }
 
     [Fact]

@@ -42,7 +42,7 @@ internal sealed class ClerkWorld : IDisposable
     public List<(string Address, AdministrationRequest Request)> Administered { get; } = [];
 
     /// <summary>The time-out of the last of those requests.</summary>
-    public TimeSpan AdministratorsTimeout { get; private set; }
+    public CallTimeout AdministratorsTimeout { get; private set; }
 
     /// <summary>Answers a request of an administrator.</summary>
     public Func<string, RpcResult> AnswerAdministrator { get; set; } = _ => Failed(RpcOutcome.NotSent);
@@ -172,20 +172,21 @@ internal sealed class ClerkWorld : IDisposable
         public bool IsOpen => !_world.Silent.Contains(_address);
 
         public Task<RpcResult> CallAsync(
-            AdministrationRequest request, TimeSpan timeout, CancellationToken cancellationToken)
+            AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken)
         {
             _world.Administered.Add((_address, request));
             _world.AdministratorsTimeout = timeout;
             return Task.FromResult(_world.AnswerAdministrator(_address));
         }
 
-        public async Task<RpcResult> CallAsync(KvCommand command, TimeSpan timeout, CancellationToken cancellationToken)
+        public async Task<RpcResult> CallAsync(
+            KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
         {
             Assert.True(_world.Loop.IsCurrent);
             Assert.Contains(_address, _world.Open);
             if (_world.GrantsSessions && command.Operation >= KvOperation.OpenSession)
                 return _world.Granted(command);
-            var attempt = new Attempt(_world.Attempts.Count, _address, command, timeout, _world.NowMs);
+            var attempt = new Attempt(_world.Attempts.Count, _address, command, timeout.First, _world.NowMs);
             _world.Attempts.Add(attempt);
             if (_world.Answer(attempt) is { } answer)
             {
@@ -196,7 +197,7 @@ internal sealed class ClerkWorld : IDisposable
             var end = new TaskCompletionSource<RpcResult>();
             _waiting.Add(end);
             using var timer = _world.Time.CreateTimer(
-                _ => end.TrySetResult(Failed(RpcOutcome.TimedOut)), null, timeout, Timeout.InfiniteTimeSpan);
+                _ => end.TrySetResult(Failed(RpcOutcome.TimedOut)), null, timeout.First, Timeout.InfiniteTimeSpan);
             using var registration = cancellationToken.Register(() => end.TrySetResult(Failed(RpcOutcome.Cancelled)));
             return await end.Task;
         }

@@ -28,12 +28,16 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
             CheckRequest(frame);
         else if (frame.Kind == FrameKind.PeerMessage && frame.Route.Service != ServiceId.FullHeap && _hello is not null)
             CheckMessage(frame);
+        else if (frame.Kind == FrameKind.Cancellation && _told.Version < ProtocolVersions.WithProgress && !IsFaulty)
+            Fail($"has protocol {_told.Version}, but {remote} sends it a cancellation");
     }
 
     public void Sending(in Frame frame)
     {
         if (frame.Kind == FrameKind.HelloReply)
             CheckGreeting(frame);
+        else if (frame.Kind == FrameKind.Progress)
+            CheckReport(frame);
         else if (!_unanswered.Remove(frame.Correlation, out var route))
             Fail($"answers request {frame.Correlation} of {remote}, which is not open");
         else if (frame.Kind == FrameKind.Response && route.Service.Value < ServiceId.FirstFree)
@@ -61,6 +65,16 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
         var isTooNew = message.Kind == MessageKind.AppendEntries && message.AppendEntries.TakesNoLease;
         if (isTooNew && _told.Version < ProtocolVersions.WithFastFailover)
             Fail($"has protocol {_told.Version}, but {remote} sends it {message}");
+    }
+
+    private void CheckReport(in Frame frame)
+    {
+        if (_told.Version < ProtocolVersions.WithProgress || _hello!.ProgressInterval == TimeSpan.Zero)
+            Fail($"reports progress to {remote}, which cannot read that");
+        else if (!ProgressReport.TryRead(frame.Body, out var report, out var error))
+            Fail($"sends a report that cannot be read: {error}");
+        else if (!report.Advancing.Concat(report.Following).All(_unanswered.ContainsKey))
+            Fail($"reports progress to {remote} for a request that is not open");
     }
 
     private void CheckGreeting(in Frame frame)

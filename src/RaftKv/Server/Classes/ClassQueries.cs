@@ -7,7 +7,8 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// Answers the queries of a class outside the loop. A slow query would outlast its client's attempt, and the client
-/// would try it at the next server. So the client is told to ask again, and its retry gets the result of the first run.
+/// would try it at the next server. So reports of progress keep the client waiting. If that is not possible, the client
+/// is told to ask again, and its retry gets the result of the first run.
 /// </summary>
 internal sealed class ClassQueries(
     Replica<KvResult> replica, KvStateMachine machine, ReadGate gate, Referral referral, LiveSettings settings,
@@ -139,6 +140,9 @@ internal sealed class ClassQueries(
     {
         if (run.Command.ClientId == default || run.HasSlowClient)
             return;
+        // A retry would bring all the arguments again, and on a slow link too late.
+        if (run.Client is RpcReply client && client.TryHold())
+            return;
         run.AskedToRetryAt = time.GetTimestamp();
         attempt.TrySetResult(_stillRuns);
     }
@@ -213,10 +217,10 @@ internal sealed class ClassQueries(
         return batch;
     }
 
-    /// <summary>A caller has gone if its connection has closed, or if it has not asked again.</summary>
+    /// <summary>A caller has gone if it says so, if its connection has closed, or if it has not asked again.</summary>
     private bool IsWanted(Run run) => run.Attempt is { Task.IsCompleted: true }
         ? _kept < MaxKept && time.GetElapsedTime(run.AskedToRetryAt) < RetryTime
-        : run.Client is not { IsUnwanted: true };
+        : run.Client is not ({ IsUnwanted: true } or RpcReply { IsCancelled: true });
 
     /// <summary>Ends a run without a result. A retry that comes all the same begins a new one.</summary>
     private void Drop(Run run)

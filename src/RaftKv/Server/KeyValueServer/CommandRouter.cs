@@ -16,6 +16,9 @@ internal sealed class CommandRouter(
     CommandCheck check, UpgradeGates upgrades, LeaderMaintenance maintenance, RequestsInProgress writes,
     Referral referral)
 {
+    /// <summary>Says whether the commands in progress are worth waiting for.</summary>
+    public Func<RequestState> Progress => field ??= () => RequestStates.At(replica);
+
     /// <summary>Executes a command. A command that has had to wait begins here again.</summary>
     /// <param name="command">The command.</param>
     /// <param name="client">The connection of its client; <see langword="null"/> for a caller in the node.</param>

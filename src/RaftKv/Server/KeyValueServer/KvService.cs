@@ -38,6 +38,7 @@ internal sealed class KvService(
     {
         var request = command.Request;
         reply.IsRead = request.IsReadOnly;
+        reply.Progress = router.Progress;
         // A write that may return values waits for its client first, because they take memory once it is applied.
         while (request.MayFind && reply.Congestion() is { } congestion)
             await congestion;

@@ -40,6 +40,11 @@ internal sealed class AdministrationService(
             return;
         }
 
+        // A transfer outlasts this server's leadership, and has a deadline of its own.
+        reply.Progress = () => request is TransferRequest ? RequestState.Advancing : RequestStates.At(replica);
+        // A client asks for many pieces at once. They take memory only as fast as it reads them.
+        if (refusal is null && request is SnapshotRequest { IsFirst: false } && reply.EnterReplyQueue() is { } front)
+            await front;
         var answer = refusal ?? request switch
         {
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
