@@ -8,6 +8,9 @@ internal sealed class DiskFaults
     /// </summary>
     public TimeSpan MeanLatency { get; set; }
 
+    /// <summary>The time that each flush of a file takes beside its <see cref="MeanLatency"/>.</summary>
+    public TimeSpan LeastFlushTime { get; set; }
+
     /// <summary>The disk hangs until this virtual time, in ticks of 100 ns.</summary>
     public long HangsUntilTicks { get; set; }
 

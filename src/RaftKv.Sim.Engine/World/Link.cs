@@ -44,6 +44,9 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     /// <summary>The delay that the distance adds to each message, under any <see cref="Conditions"/>.</summary>
     public TimeSpan ExtraLatency { get; set; }
 
+    /// <summary>The bottleneck that ordered messages pass; null: none.</summary>
+    public SharedWire? Wire { get; set; }
+
     /// <summary>The number of messages that were sent in order.</summary>
     public long Messages { get; private set; }
 

@@ -15,6 +15,9 @@ internal sealed partial class SimConnection
 
     public int UnsentBytes => _bufferedBytes;
 
+    /// <summary>Whether unsent bytes stay so, because this host is down or both ends have closed.</summary>
+    public bool IsAborted => !IsOpen && (!_peer.IsOpen || !_fabric.IsHostUp(Host));
+
     public bool Send(ReadOnlySpan<byte> frames)
     {
         if (_state != State.Open)
@@ -27,6 +30,12 @@ internal sealed partial class SimConnection
             return false;
 
         _bufferedBytes += frames.Length;
+        while (_outgoing.Wire is { SegmentBytes: var segment } && frames.Length > segment)
+        {
+            Carry(_fabric.Rent(PacketKind.Data, _peer, _sequence++, frames[..segment], segment), null);
+            frames = frames[segment..];
+        }
+
         var isHello = _sequence == 0;
         var packet = _fabric.Rent(PacketKind.Data, _peer, _sequence++, frames, frames.Length);
         var action = _fabric.Judge(_outgoing, frames);
@@ -65,7 +74,16 @@ internal sealed partial class SimConnection
     /// <summary>Sends a packet that does not overtake earlier ones.</summary>
     public void Carry(Packet packet, TimeSpan? delay)
     {
-        var arrivalTicks = _outgoing.Transmit(packet.Bytes.Length) + (delay ?? _outgoing.DrawLatency()).Ticks;
+        if (_outgoing.Wire is { } wire)
+            wire.Add(this, packet);
+        else
+            Propagate(packet, _outgoing.Transmit(packet.Bytes.Length), delay);
+    }
+
+    /// <summary>Schedules the arrival of a packet whose last byte leaves at a time.</summary>
+    public void Propagate(Packet packet, long leavesTicks, TimeSpan? delay = null)
+    {
+        var arrivalTicks = leavesTicks + (delay ?? _outgoing.DrawLatency()).Ticks;
         _lastArrivalTicks = Math.Max(_lastArrivalTicks, arrivalTicks);
         if (packet.Sequence == 0)
             _firstArrivalTicks = _lastArrivalTicks;

@@ -161,6 +161,8 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     private TimeSpan Latency(bool isFlush)
     {
         var latency = decisions.Exponential("disk latency", volume.Faults.MeanLatency);
+        if (isFlush)
+            latency += volume.Faults.LeastFlushTime;
         var until = Math.Max(volume.Faults.HangsUntilTicks, isFlush ? volume.Faults.FlushesHangUntilTicks : 0);
         var hang = new TimeSpan(Math.Max(0, until - scheduler.NowTicks));
         return latency > hang ? latency : hang;

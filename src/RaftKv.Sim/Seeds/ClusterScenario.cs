@@ -28,13 +28,14 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
     internal override IReadOnlyList<string> Focuses =>
-        tested is null ? ["consensus", "etcd", "operations", "operator", "parts", "class"] : [];
+        tested is null ? ["consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck"] : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
 
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
+        { Bottleneck: not null } => "bottleneck",
         { Operator: not null } => "operator",
         { Etcd: not null } => "etcd",
         { Operations: not null } => "operations",
@@ -68,6 +69,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         var network = base.NetworkOf(settings) with { TearsMessages = seed.TearsMessages };
         if (seed.ConnectsAtOnce)
             network = network with { Conditions = new LinkConditions() };
+        if (seed.Bottleneck is not null)
+            network = network with { SendBufferBytes = BottleneckSettings.SendBufferBytes };
         return seed.GivesUpSoon
             ? network with { SilenceLeast = seed.ElectionTimeout / 4, SilenceMost = seed.ElectionTimeout }
             : network;
@@ -78,6 +81,14 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
+        if (settings.Bottleneck is not null)
+        {
+            var bottleneck = new BottleneckSimulation(run, settings);
+            watch?.Invoke(run.World, bottleneck.Cluster);
+            bottleneck.Run();
+            return;
+        }
+
         try
         {
             // It comes first, because it finds a bug sooner than a cluster does, and tells it more briefly.

@@ -51,6 +51,8 @@ internal static class SettingRanges
     private static bool MustBePositive(object record, string name) => record switch
     {
         Sizes => name != nameof(Sizes.ChunksOfSmallState),
+        BottleneckSettings { Place: var place } => name is "Step" or "Writers" or "Connections" or "Deadline"
+            || (place == BottleneckPlace.Disks && name == nameof(BottleneckSettings.SlowFlush)),
         WorkloadSettings { Clerks: 0 } => name == nameof(WorkloadSettings.AttemptTimeout),
         _ => _positive.Contains(name) || name == nameof(RaftKv.Etcd.EtcdLimits.WaitingWatchRequests),
     };

@@ -14,7 +14,7 @@ internal static class ClusterSimplifications
     [
         old => old with { SideGroups = 0, Shards = 0 },
         old => old.Nodes > 3 ? old with { Nodes = 3 } : old,
-        old => old.Nodes > 1 ? old with { Nodes = old.Nodes - 1 } : old,
+        old => old is { Nodes: > 1, Bottleneck: null } ? old with { Nodes = old.Nodes - 1 } : old,
         old => old with { ClusterFaults = old.ClusterFaults with { UpgradesFrom = 0 } },
         old => old with { ClusterFaults = old.ClusterFaults with { TurnsTakeTime = false } },
         Workload(old => old with { ReadProbeEvery = default }),

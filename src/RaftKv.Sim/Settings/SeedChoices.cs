@@ -18,6 +18,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
     public EtcdSettings? Etcd { get; init; }
     public OperationSettings? Operations { get; init; }
     public OperatorSettings? Operator { get; init; }
+    public BottleneckSettings? Bottleneck { get; init; }
     public bool HostsClass { get; init; }
     public int Shards { get; init; }
 
@@ -111,6 +112,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             Etcd = Etcd,
             Operations = Operations,
             Operator = Operator,
+            Bottleneck = Bottleneck,
             HostsClass = HostsClass ? true : null,
             Class = hosted,
             Nodes = nodes,
@@ -121,7 +123,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             Workload = workload,
             Raft = raft,
             Storage = DrawStorage(choose, limits, raft, duration),
-            Sizes = Kind is null ? Sizes : SmallSizes.Draw(Sizes, choose),
+            Sizes = Kind is null or SeedKind.Bottleneck ? Sizes : SmallSizes.Draw(Sizes, choose),
             GivesUpSoon = Kind is not (null or SeedKind.Hours) && choose.Choose("gives up soon", 5) > 0,
             TearsMessages = TestsServers,
             MisplacesWrites = TestsServers && choose.Choose("misplaced writes", 3) > 0,

@@ -84,6 +84,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>The operator, who founds the cluster and changes it; null: none.</summary>
     public OperatorSettings? Operator { get; init; }
 
+    /// <summary>The lasting bottleneck and its load, which replace all faults and clients; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public BottleneckSettings? Bottleneck { get; init; }
+
     /// <summary>What a user has done in the page of <c>play</c>, in the order of time; null: no user.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<UserAction>? Script { get; init; }

@@ -6,6 +6,7 @@ internal enum SeedKind
     Etcd,
     Operations,
     Operator,
+    Bottleneck,
 
     // The other kinds have Clerks with the plain mix, or a replicated class.
     General,

@@ -23,7 +23,8 @@ internal static class SeedKinds
 
     private static readonly (int Percent, SeedKind Kind)[] _all =
     [
-        (21, SeedKind.Etcd), (24, SeedKind.Operations), (1, SeedKind.SlowLeader), (15, SeedKind.Operator), .. _plain,
+        (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (21, SeedKind.Operations), (1, SeedKind.SlowLeader),
+        (15, SeedKind.Operator), .. _plain,
     ];
 
     /// <summary>Draws the settings of a sweep's seed.</summary>
@@ -31,6 +32,8 @@ internal static class SeedKinds
     {
         var kind = Weighted(choose, "kind", _all);
         var choices = ChoicesOf(kind, choose);
+        if (kind == SeedKind.Bottleneck)
+            return (choices with { Kind = kind }).Draw(choose);
         var hostsClass = kind >= SeedKind.General ? choose.Choose("class", SeedsPerClass) == 0 : choices.HostsClass;
         if (hostsClass && choices.Faults.AimsAtPairs.Contains(true))
             choices = choices with { Faults = choices.Faults with { AimsAtPairs = FaultChoices.MostSeeds } };
@@ -52,6 +55,7 @@ internal static class SeedKinds
         SeedKind.Etcd => EtcdSettings.Choices(SeedChoices.General(choose), choose),
         SeedKind.Operations => OperationSettings.Choices(SeedChoices.General(choose), choose),
         SeedKind.Operator => OperatorSettings.Choices(choose),
+        SeedKind.Bottleneck => BottleneckSettings.Choices(choose),
         SeedKind.Snapshots => Snapshots(SeedChoices.General(choose)),
         SeedKind.ReadLeases => ReadLeases(SeedChoices.General(choose), transfers: Often(choose, "transfers")),
         SeedKind.Members => Members(SeedChoices.General(choose)),

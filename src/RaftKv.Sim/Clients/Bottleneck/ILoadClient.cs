@@ -1,0 +1,11 @@
+namespace RaftKv.Sim.Clients;
+
+/// <summary>The calls that load a bottleneck. Each has a deadline. Make them on the loop of the clients' host.</summary>
+internal interface ILoadClient
+{
+    /// <returns>Whether the write was acknowledged.</returns>
+    Task<bool> PutAsync(int writer, byte[] value);
+
+    /// <returns>Whether the renewal was answered, and the lease lives.</returns>
+    Task<bool> RenewAsync(long lease);
+}

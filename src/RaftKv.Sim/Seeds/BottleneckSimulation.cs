@@ -1,0 +1,37 @@
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
+
+namespace RaftKv.Sim.Seeds;
+
+/// <summary>
+/// Runs a seed with one lasting bottleneck. Other seeds demand progress only when their faults have ended. This one
+/// compares calls, terms and bytes with what the bottleneck allows.
+/// </summary>
+internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration configuration)
+{
+    public SimCluster Cluster { get; } = new(run.World, configuration);
+
+    public void Run()
+    {
+        run.Servers = Cluster.Hosts;
+        run.CompleteResult = result => result with
+        {
+            Elections = Cluster.Checks.LedTerms,
+            Situations = Cluster.Situations.ByName(),
+        };
+        run.NoteCheck("Raft's invariants");
+        run.Check("work behind a bottleneck", RunChecks);
+    }
+
+    private void RunChecks()
+    {
+        var rig = new BottleneckRig(run.World, Cluster, configuration);
+        rig.Prepare();
+        // The follower's restart would move the leaders of the side groups.
+        if (rig.HasNarrowLinks && configuration.SideGroups == 0)
+            new CopyCheck(rig).Run();
+        new FullLoadCheck(rig).Run();
+        new OverloadCheck(rig).Run();
+    }
+}
