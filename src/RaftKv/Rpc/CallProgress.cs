@@ -36,6 +36,13 @@ internal sealed class CallProgress(TimeProvider time)
             AdvanceAfter(last);
     }
 
+    /// <summary>Forgets what no later call can use.</summary>
+    public void Clear()
+    {
+        _steps.Clear();
+        _lastReport = null;
+    }
+
     /// <inheritdoc cref="ICallOwner.AdvancedAt"/>
     public long? AdvancedAt(ulong correlation, bool isOnlyServer)
     {

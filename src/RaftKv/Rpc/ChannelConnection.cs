@@ -90,12 +90,12 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
         _overdueSince = null;
         HasAnswered |= Calls.Contains(frame.Correlation);
         LongPolls.Remove(frame.Correlation);
-        if (frame.Kind is FrameKind.Response or FrameKind.Rejection)
+        if (frame.Kind is FrameKind.Response or FrameKind.Rejection && Calls.Count > 0)
             _progress.AdvanceAfter(frame.Correlation);
         switch (frame.Kind)
         {
             case FrameKind.Progress:
-                if (ProgressReport.TryRead(frame.Body, out var report, out error))
+                if (ProgressReport.TryRead(frame.Body, out var report, out error) && Calls.Count > 0)
                     _progress.Add(report);
                 break;
             // Only its call knew the format of a late response.
@@ -137,6 +137,8 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     public RpcResult Ending(ulong correlation, in CallRequest request, in RpcResult result)
     {
         RequestBytes -= request.Bytes;
+        if (Calls.Count == 0)
+            _progress.Clear();
         if (result is { Outcome: RpcOutcome.TimedOut, KeepsServer: false } && Dialer.IsReady)
             _overdueSince ??= _time.GetTimestamp();
         if (_requests.Remove(correlation))

@@ -31,6 +31,17 @@ public sealed class QueuedQueryTests
     });
 
     [Fact]
+    public void A_slow_query_sends_its_arguments_once() => Run(5_000, async lab =>
+    {
+        var wire = lab.Rig.World.Network.Link(lab.Rig.Host.Index, lab.Rig.Host.Index).Wire =
+            new(lab.Rig.World.Scheduler);
+
+        await Task.WhenAll(Search(lab.Clerk, callers: 1, ArgumentBytes, default));
+
+        Assert.InRange(wire.Bytes, ArgumentBytes, 2 * ArgumentBytes);
+    });
+
+    [Fact]
     public void Queries_whose_callers_have_given_up_do_not_run() => Run(100_000, async lab =>
     {
         using var giveUp = new CancellationTokenSource();

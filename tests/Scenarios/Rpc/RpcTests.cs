@@ -271,13 +271,15 @@ public sealed class RpcTests : IDisposable
     }
 
     [Fact]
-    public void A_call_fails_at_once_if_the_send_buffer_is_full()
+    public void A_call_that_finds_no_room_in_the_send_buffer_in_time_is_not_sent()
     {
         using var channel = _world.Channel();
         _ = Call(channel, 1);
         _world.Network.Deliver();
         _world.Connection.IsFull = true;
-        Assert.Equal(RpcOutcome.NotSent, Call(channel, 2).Now().Outcome);
+        var call = Call(channel, 2);
+        _world.Time.Advance(RpcWorld.Second);
+        Assert.Equal(RpcOutcome.NotSent, call.Now().Outcome);
     }
 
     private static Task<RpcResult> Call(RpcChannel channel, int number) =>

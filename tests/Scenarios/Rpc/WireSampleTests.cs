@@ -74,6 +74,7 @@ public sealed class WireSampleTests
         (FrameKind.Request, 2) => AdministrationCodec.TryRead(frame.Body, out _, out error),
         (FrameKind.Request, 3) => CommandCodec.TryRead(frame.Body, int.MaxValue, out _, out error),
         (FrameKind.Rejection, _) => ReplyCodec.TryReadRejection(frame.Body, out _, out error),
+        (FrameKind.Progress, _) => ProgressReport.TryRead(frame.Body, out _, out error),
         _ => ReplyCodec.TryRead(frame.Body, out _, out error),
     };
 
@@ -110,6 +111,7 @@ public sealed class WireSampleTests
         Add("events", Reply(new() { Events = new([new(item, null), new(new("key", default), item)], 9) }));
         Add("refusal", Reply(KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, 3, 4)));
         Add("rejection", ReplyCodec.WriteRejection(frames, 3, "busy"));
+        Add("progress", new ProgressReport(9, [3, 4, 9], [5]).Write(frames));
         return samples;
 
         byte[] Reply(KvResult result) =>

@@ -13,6 +13,7 @@ internal static class AllTargets
         ["message"] = WireTargets.Message,
         ["reply"] = WireTargets.Reply,
         ["rejection"] = WireTargets.Rejection,
+        ["progress"] = WireTargets.Progress,
         ["entry"] = StateTargets.Entry,
         ["configuration"] = StateTargets.Configuration,
         ["state"] = KvSnapshotTarget.State,

@@ -70,6 +70,10 @@ internal static class WireTargets
         "rejection", ["the server is busy"], ReplyCodec.TryReadRejection,
         reason => Body(ReplyCodec.WriteRejection(new FrameWriter(), 1, reason)));
 
+    public static Target Progress() => new CodecTarget<ProgressReport>(
+        "progress", [new(9, [3, 4, 9], [5]), new(null, [], [1])], ProgressReport.TryRead,
+        report => Body(report.Write(new FrameWriter())));
+
     private static byte[] Body(ReadOnlySpan<byte> frame) => frame[Frame.HeaderBytes..].ToArray();
 
     private static IEnumerable<Message> Messages()
