@@ -114,7 +114,10 @@ internal sealed class LeaderProbe(
         // A server that misses the leader, too, answers as soon as it knows the next one.
         var question = new StatusRequest { Wait = attemptTimeout / 2 };
         var result = await channels.To(others[_turn]).CallAsync(question, attemptTimeout, CancellationToken.None);
-        if (result.Reply?.Server is { } status && status.Configuration.Find(status.Leader) is { } member)
+        if (result.Reply?.Server is not { } status || status.Configuration.Find(status.Leader) is not { } member)
+            return;
+        // The commands may be on their way to this very leader, under another name.
+        if (channels.Find(leader.Current)?.CarriesBulkTo(member.Address, attemptTimeout / 2) != true)
             Follow(status.Term, member.Address);
     }
 }

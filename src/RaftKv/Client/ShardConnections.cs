@@ -42,6 +42,8 @@ internal sealed class ShardConnections(Func<string, RpcChannel> open)
             AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken) =>
             connection.CallAsync(shard, request, timeout, cancellationToken);
 
+        public bool CarriesBulkTo(string member, TimeSpan within) => connection.CarriesBulkTo(member, within);
+
         public void AbandonCommands() => connection.AbandonCommands(shard);
 
         public void Dispose() => owner.Release(address);

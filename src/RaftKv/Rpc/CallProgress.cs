@@ -36,6 +36,10 @@ internal sealed class CallProgress(TimeProvider time)
             AdvanceAfter(last);
     }
 
+    /// <summary>Whether the member with this address has reported progress within a time.</summary>
+    public bool IsReportedBy(string member, TimeSpan within) =>
+        _lastReport is var (report, at) && report.Address == member && time.GetElapsedTime(at) < within;
+
     /// <summary>Forgets what no later call can use.</summary>
     public void Clear()
     {

@@ -54,6 +54,9 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     public bool IsSilentFor(TimeSpan time) =>
         _overdueSince is { } since && _time.GetElapsedTime(since) >= time && Dialer.UnsentBytes == 0;
 
+    /// <inheritdoc cref="CallProgress.IsReportedBy"/>
+    public bool HasReportOf(string member, TimeSpan within) => _progress.IsReportedBy(member, within);
+
     /// <summary>Sends a request, and waits for the end of its call.</summary>
     public Task<RpcResult> CallAsync(
         ulong correlation, ReadOnlySpan<byte> frame, CallRequest request, CallTimeout timeout,

@@ -22,6 +22,9 @@ internal interface IKvChannel : IDisposable
     Task<RpcResult> CallAsync(
         AdministrationRequest request, CallTimeout timeout, CancellationToken cancellationToken);
 
+    /// <summary>Whether long requests have lately advanced here, and the server is the member at an address.</summary>
+    bool CarriesBulkTo(string member, TimeSpan within) => false;
+
     /// <summary>Ends the commands without a response as if they had timed out, because another server leads.</summary>
     void AbandonCommands();
 }

@@ -15,17 +15,22 @@ internal sealed class ProgressReporter : IDisposable
     private static readonly TimeSpan _longestInterval = TimeSpan.FromMinutes(1);
 
     private readonly RpcServerConnection _connection;
+    private readonly TimeProvider _time;
+    private readonly string _address;
     private readonly Dictionary<ulong, RpcReply> _unanswered = [];
     private readonly TimeSpan _interval;
     private readonly ITimer _timer;
+    private long? _reportedAt;
     private bool _isArmed;
     private bool _hasReceived;
 
-    public ProgressReporter(RpcServerConnection connection, TimeProvider time, TimeSpan interval)
+    public ProgressReporter(RpcServerConnection connection, RpcServer server, TimeSpan interval)
     {
         _connection = connection;
+        _time = server.Platform.Time;
+        _address = server.Self.Address;
         _interval = TimeSpan.FromTicks(Math.Clamp(interval.Ticks, _shortestInterval.Ticks, _longestInterval.Ticks));
-        _timer = time.CreateIdleTimer(Report);
+        _timer = _time.CreateIdleTimer(Report);
     }
 
     /// <summary>Long polls wait as long as their client likes, so they need no reports.</summary>
@@ -42,7 +47,11 @@ internal sealed class ProgressReporter : IDisposable
     public void Received()
     {
         _hasReceived = true;
-        Arm();
+        // The client of a long request must hear of it before it asks the other servers for the leader.
+        if (_connection.HasPartOfFrame && (_reportedAt is not { } last || _time.GetElapsedTime(last) >= _interval))
+            Report();
+        else
+            Arm();
     }
 
     public void Dispose() => _timer.Dispose();
@@ -63,7 +72,11 @@ internal sealed class ProgressReporter : IDisposable
         var report = new ProgressReport(
             _hasReceived ? _connection.LastRequest : null,
             RequestsIn(RequestState.Advancing),
-            RequestsIn(RequestState.Following));
+            RequestsIn(RequestState.Following))
+        {
+            Address = _address,
+        };
+        _reportedAt = _time.GetTimestamp();
         _hasReceived = false;
         if (report is not (null, [], []))
             _connection.Send(report.Write(_connection.Frames));

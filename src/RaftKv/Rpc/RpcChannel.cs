@@ -17,7 +17,7 @@ internal sealed class RpcChannel : IKvChannel
     /// <summary>The longest silence before a new connection, in connect time-outs.</summary>
     private const int MostSilenceFactor = 8;
 
-    /// <summary>With so many bytes of unanswered requests, renewals take a connection of their own.</summary>
+    /// <summary>So many bytes of unanswered requests can delay a renewal, and are costly to send again.</summary>
     private const int BulkBytes = 64 * 1024;
 
     private readonly RpcOptions _options;
@@ -173,6 +173,10 @@ internal sealed class RpcChannel : IKvChannel
         };
         return _current.CallAsync(correlation, frame, request, timeout, cancellationToken);
     }
+
+    /// <inheritdoc/>
+    public bool CarriesBulkTo(string member, TimeSpan within) =>
+        _current.RequestBytes >= BulkBytes && _current.HasReportOf(member, within);
 
     /// <inheritdoc/>
     public void AbandonCommands() => AbandonCommands(_group);

@@ -288,7 +288,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         _welcomedAt = _server.Platform.Time.GetTimestamp();
         var version = _server.Self.Versions.CommonWith(hello.Versions);
         if (hello.ProgressInterval > TimeSpan.Zero && version >= ProtocolVersions.WithProgress)
-            _reporter = new ProgressReporter(this, _server.Platform.Time, hello.ProgressInterval);
+            _reporter = new ProgressReporter(this, _server, hello.ProgressInterval);
         Send(WriteWelcome(_server.Frames, hello));
         _server.Welcomed(hello.From, hello.Address);
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;

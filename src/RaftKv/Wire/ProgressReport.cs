@@ -14,6 +14,9 @@ internal sealed record ProgressReport(ulong? ReceivesAfter, ulong[] Advancing, u
     private static readonly MessageParser<Protocol.ProgressReport> _parser =
         Protocol.ProgressReport.Parser.WithDiscardUnknownFields(true);
 
+    /// <summary>The server's address, as the members know it. The client may have dialled another name.</summary>
+    public string Address { get; init; } = "";
+
     /// <summary>Decodes the body of a frame.</summary>
     public static bool TryRead(
         ReadOnlySpan<byte> body, [NotNullWhen(true)] out ProgressReport? report, [NotNullWhen(false)] out string? error)
@@ -22,7 +25,10 @@ internal sealed record ProgressReport(ulong? ReceivesAfter, ulong[] Advancing, u
         if (!Body.TryParse(_parser, body, out var parsed, out error))
             return false;
         report = new ProgressReport(
-            parsed.HasReceivesAfter ? parsed.ReceivesAfter : null, Sums(parsed.Advancing), Sums(parsed.Following));
+            parsed.HasReceivesAfter ? parsed.ReceivesAfter : null, Sums(parsed.Advancing), Sums(parsed.Following))
+        {
+            Address = parsed.Address,
+        };
         return true;
     }
 
@@ -31,6 +37,7 @@ internal sealed record ProgressReport(ulong? ReceivesAfter, ulong[] Advancing, u
     {
         var message = new Protocol.ProgressReport
         {
+            Address = Address,
             Advancing = { Distances(Advancing) },
             Following = { Distances(Following) },
         };

@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Platform;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
@@ -17,6 +18,19 @@ public sealed class SlowLinkTests
     public void A_put_that_travels_for_seconds_is_sent_once() => Run(1, values: 0, async (rig, cluster, clerk) =>
     {
         var (up, _) = Narrow(rig, cluster, bytesPerSecond: 20_000);
+
+        await clerk.PutAsync("k", new byte[ValueBytes]);
+
+        Assert.InRange(up.Bytes, ValueBytes, 1.1 * ValueBytes);
+    });
+
+    [Fact]
+    public void A_long_put_stays_with_a_leader_that_has_another_name() => Run(3, values: 0, async (rig, cluster, _) =>
+    {
+        var (up, _) = Narrow(rig, cluster, bytesPerSecond: 20_000);
+        var network = new AliasedNetwork(rig.Platform.Network, "alias", cluster.HostOf(cluster.Leader).Name);
+        var options = OptionsFor("alias") with { Endpoints = ["alias", cluster.HostOf(cluster.Follower).Name] };
+        await using var clerk = new Clerk(rig.Platform with { Network = network }, options);
 
         await clerk.PutAsync("k", new byte[ValueBytes]);
 
@@ -163,4 +177,12 @@ public sealed class SlowLinkTests
             await clerk.PutAsync($"k{i}", new byte[ValueBytes]);
         await test(rig, cluster, clerk);
     });
+
+    private sealed class AliasedNetwork(INetwork network, string alias, string target) : INetwork
+    {
+        public IDisposable Listen(string address, Action<IConnection> accept) => network.Listen(address, accept);
+
+        public ValueTask<ConnectResult> ConnectAsync(string address, CancellationToken cancellationToken) =>
+            network.ConnectAsync(address == alias ? target : address, cancellationToken);
+    }
 }

@@ -44,7 +44,12 @@ internal sealed class AdministrationService(
         reply.Progress = () => request is TransferRequest ? RequestState.Advancing : RequestStates.At(replica);
         // A client asks for many pieces at once. They take memory only as fast as it reads them.
         if (refusal is null && request is SnapshotRequest { IsFirst: false } && reply.EnterReplyQueue() is { } front)
+        {
             await front;
+            if (reply.IsUnwanted)
+                return;
+        }
+
         var answer = refusal ?? request switch
         {
             TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
