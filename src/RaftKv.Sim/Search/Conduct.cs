@@ -192,8 +192,9 @@ internal sealed class Conduct
     {
         var isChosen = request.Kind == MessageKind.RequestVote && request.RequestVote.IsTransfer;
         var isLeaderGone = before.Role != Role.Leader && (request.From == _heardFrom || _raft.IsReplacingLeader);
-        var mustReply = isChosen || isLeaderGone || !HearsLeader(before);
-        Require(hasReplied == mustReply, "ignore a candidate exactly while it hears a leader");
+        var mustWait = request.Kind == MessageKind.PreVote && Duties.HasUnflushedVote(_raft);
+        var mustReply = !mustWait && (isChosen || isLeaderGone || !HearsLeader(before));
+        Require(hasReplied == mustReply, "ignore a candidate exactly while it hears a leader or flushes its vote");
         if (_raft.VotedFor == request.From && before.VotedFor != request.From)
             RequireWholeTimeout();
     }

@@ -66,6 +66,9 @@ internal static class Duties
     public static InvariantViolationException Neglected(Raft raft, string duty) =>
         new("a server does its duties", $"{raft.Id} does not {duty}");
 
+    public static bool HasUnflushedVote(Raft raft) =>
+        raft.VotedFor != NodeId.None && raft.DurableHardState != new HardState(raft.Term, raft.VotedFor);
+
     private static bool MustReply(Raft raft, in Message request)
     {
         var isDue = request.Kind switch
@@ -73,7 +76,7 @@ internal static class Duties
             MessageKind.AppendEntries => true,
             MessageKind.InstallSnapshot => request.Term < raft.Term,
             MessageKind.RequestVote => !raft.Options.CheckQuorum || request.RequestVote.IsTransfer,
-            MessageKind.PreVote => !raft.Options.CheckQuorum,
+            MessageKind.PreVote => !raft.Options.CheckQuorum && !HasUnflushedVote(raft),
             MessageKind.ReadIndex => request.Term == raft.Term && raft.Role != Role.Leader,
             _ => false,
         };

@@ -9,7 +9,11 @@ internal sealed class OpenCalls
 
     private int _reads;
     private int _transfers;
-    private long _transferBegan;
+    private LogIndex? _matchOfSuccessor;
+
+    // A transfer may time out from the first of these times, and must from the second.
+    private long _earliestEnd;
+    private long _latestEnd;
 
     public void Stepped(Raft raft, in Standing before, in Input input, bool hasBeaten)
     {
@@ -17,16 +21,19 @@ internal sealed class OpenCalls
             _reads++;
         if (input.Kind == InputKind.Transfer)
             _transfers++;
+        var match = raft.Successor == NodeId.None ? null : MatchOfSuccessor(raft);
+        if (before.Successor == NodeId.None || match > _matchOfSuccessor)
+            _latestEnd = Math.Max(_latestEnd, raft.Now + (Timeout * raft.DiskStretch));
+        _matchOfSuccessor = match;
         if (before.Successor == NodeId.None)
         {
-            _transferBegan = raft.Now;
+            _earliestEnd = raft.Now + Timeout;
             return;
         }
 
-        var isOverdue = raft.Now - _transferBegan >= Timeout;
         var hasEnded = raft.Successor == NodeId.None;
-        if (raft.Role == Role.Leader && hasBeaten && hasEnded != isOverdue)
-            throw Duties.Neglected(raft, "give its successor one election time-out");
+        if (raft.Role == Role.Leader && hasBeaten && (hasEnded ? raft.Now < _earliestEnd : raft.Now >= _latestEnd))
+            throw Duties.Neglected(raft, "give its successor one election timeout, and more only for progress");
     }
 
     public void TurnEnded(Raft raft, Effects effects)
@@ -39,4 +46,7 @@ internal sealed class OpenCalls
         if (_transfers < 0 || _transfers > mostTransfers)
             throw Duties.Neglected(raft, "tell the caller of each transfer its end once");
     }
+
+    private static LogIndex? MatchOfSuccessor(Raft raft) =>
+        raft.Followers.FirstOrDefault(follower => follower.Id == raft.Successor)?.Match;
 }

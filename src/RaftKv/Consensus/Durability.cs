@@ -17,6 +17,11 @@ internal sealed class Durability(LogIndex index, HardState hardState)
 
     private readonly List<Position> _pending = [];
     private long _averageDelay;
+    private long _completedAt = long.MinValue;
+    private long _lastFlushTicks;
+
+    /// <summary>The shorter time of the last two flushes, so that a single hang does not count.</summary>
+    public long FlushTicks { get; private set; }
 
     /// <summary>The token of the last write.</summary>
     public long LastToken { get; private set; }
@@ -77,6 +82,7 @@ internal sealed class Durability(LogIndex index, HardState hardState)
         if (token == DurableToken)
             return;
         _averageDelay += (OldestDelay(now) - _averageDelay) / AveragedWrites;
+        MeasureFlush(now);
         var count = (int)(token - DurableToken);
         DurableIndex = _pending[count - 1].Index;
         DurableHardState = _pending[count - 1].HardState;
@@ -92,13 +98,22 @@ internal sealed class Durability(LogIndex index, HardState hardState)
     /// disk.
     /// </summary>
     public bool IsStuck(long now, long patience) =>
-        OldestDelay(now) is var delay && delay >= patience && delay >= _averageDelay * StuckFactor;
+        OldestDelay(now) is var delay && delay >= patience
+        && delay >= Math.Max(_averageDelay, FlushTicks) * StuckFactor;
 
     /// <summary>Restarts the clock of all pending writes.</summary>
     public void RestartClock(long now)
     {
         foreach (ref var position in CollectionsMarshal.AsSpan(_pending))
             position = position with { IssuedAt = now };
+    }
+
+    private void MeasureFlush(long now)
+    {
+        var ticks = now - Math.Max(_pending[0].IssuedAt, _completedAt);
+        FlushTicks = Math.Min(ticks, _lastFlushTicks);
+        _lastFlushTicks = ticks;
+        _completedAt = now;
     }
 
     private long Issue(long now)

@@ -29,6 +29,10 @@ internal sealed class HeartbeatRounds
     /// <summary>Begins a new round. Its messages must be sent after this.</summary>
     public void Begin(long now) => _begun[++Last % Remembered] = now;
 
+    /// <summary>When a round began; the earliest time if that is unknown.</summary>
+    public long BegunAt(long round) =>
+        round > 0 && Last - round < Remembered ? _begun[round % Remembered] : long.MinValue;
+
     /// <summary>Records that a quorum has answered a round.</summary>
     /// <returns>Whether the round is newer than the last confirmed one.</returns>
     public bool Confirm(long round)

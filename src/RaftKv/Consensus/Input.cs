@@ -65,6 +65,9 @@ public readonly record struct Input
     /// <summary>The kind of <see cref="AnnounceCommit"/>.</summary>
     internal const InputKind AnnounceCommitKind = (InputKind)15;
 
+    /// <summary>The kind of <see cref="LinkBusy"/>.</summary>
+    internal const InputKind LinkBusyKind = (InputKind)16;
+
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -143,6 +146,9 @@ public readonly record struct Input
     /// </summary>
     public bool Complete => _flag;
 
+    /// <summary>The term, for <see cref="LinkBusy"/>.</summary>
+    internal Term Term => new(_number);
+
     /// <summary>Time has passed.</summary>
     public static ref readonly Input TimePassed => ref _timePassed;
 
@@ -175,6 +181,11 @@ public readonly record struct Input
 
     /// <summary>A server refuses connections. Without a server: this one has just started.</summary>
     internal static Input Gone(NodeId server) => new(GoneKind) { Target = server };
+
+    /// <summary>More of a long message between this node and a peer's has arrived, in either direction.</summary>
+    /// <param name="peer">The peer.</param>
+    /// <param name="term">Its term, if it goes from this group's leader to a follower; otherwise zero.</param>
+    internal static Input LinkBusy(NodeId peer, Term term) => new(LinkBusyKind, term.Value) { Target = peer };
 
     /// <summary>Lets a leader append an <see cref="EntryKind.NoOp"/> with data. There is no result.</summary>
     internal static Input Mark(ReadOnlyMemory<byte> data) => new(MarkKind) { Command = data };

@@ -71,7 +71,16 @@ public sealed class Progress
     /// <summary>
     /// The time of the follower's last response, in ticks; before the first response, when the leader took over.
     /// </summary>
-    public long AnsweredAt { get; private set; }
+    /// <remarks>While a long message keeps the follower from responding, its progress counts as a response.</remarks>
+    public long AnsweredAt => Math.Max(LastMessageAt, FollowedAt);
+
+    /// <summary>Like <see cref="AnsweredAt"/>, but the messages of other groups do not count.</summary>
+    internal long LastMessageAt { get; private set; }
+
+    /// <summary>
+    /// The later of when the follower's last answered round began, and when the data ahead of the next one advanced.
+    /// </summary>
+    internal long FollowedAt { get; private set; } = long.MinValue;
 
     internal Inflights Inflights { get; }
 
@@ -93,13 +102,21 @@ public sealed class Progress
     internal void Restart(LogIndex lastIndex, long firstNumber, long now)
     {
         Match = LogIndex.Zero;
-        (Round, AnsweredAt, Condition) = (0, now, NoticeKind.FollowerReplicates);
+        FollowedAt = long.MinValue;
+        (Round, LastMessageAt, Condition) = (0, now, NoticeKind.FollowerReplicates);
         (IsBlank, HasLostEntries, IsRemoved) = (false, false, false);
         _catchUp.Restart(lastIndex, now);
         Probe(lastIndex.Next, firstNumber);
     }
 
-    internal void Answered(long round, long now) => (Round, AnsweredAt) = (Math.Max(Round, round), now);
+    internal void Answered(long round, long now) => (Round, LastMessageAt) = (Math.Max(Round, round), now);
+
+    /// <summary>A follower that has lost its data helps to commit nothing, so it keeps no leader in place.</summary>
+    internal void Followed(long at)
+    {
+        if (!IsBlank && !HasLostEntries)
+            FollowedAt = Math.Max(FollowedAt, at);
+    }
 
     internal void ProbeSent(long number) => ProbeNumber = number;
 

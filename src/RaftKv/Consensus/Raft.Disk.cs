@@ -6,10 +6,22 @@ public sealed partial class Raft
     /// <summary>How many election time-outs a write may take before the disk counts as hanging.</summary>
     private const int DiskPatience = 3;
 
+    /// <summary>Another server may need to end one flush before it begins ours, and its disk may be slower.</summary>
+    private const int FlushesPerResponse = 4;
+
+    /// <summary>The most election timeouts to which slow disks stretch a wait.</summary>
+    private const int MostDiskStretch = 20;
+
     private readonly Func<NodeId, long> _answeredAt;
 
     /// <summary>The age of the oldest write that is not durable, in ticks.</summary>
     public long DiskDelay(long now) => _durability.OldestDelay(now);
+
+    /// <summary>
+    /// How many election timeouts to wait for a response that needs a flush: 1, unless this server's disk is slow.
+    /// </summary>
+    internal long DiskStretch =>
+        Math.Min(1 + (_durability.FlushTicks * FlushesPerResponse / _options.ElectionTimeout.Ticks), MostDiskStretch);
 
     private bool DiskHangs => _durability.IsStuck(_now, _options.ElectionTimeout.Ticks * DiskPatience);
 

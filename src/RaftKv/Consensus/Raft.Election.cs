@@ -4,10 +4,11 @@ namespace RaftKv.Consensus;
 public sealed partial class Raft
 {
     private const int TimeoutSteps = 1 << 16;
+    private const long NoElection = -1;
 
     private long _electionTimeout;
     private long _electionDeadline;
-    private long _electionNumber;
+    private long _electionNumber = NoElection;
     private long _repeatVoteRequestsAt;
     private bool _isTransfer;
     private LogIndex _origin;
@@ -16,8 +17,13 @@ public sealed partial class Raft
     /// <summary>Whether a leader has told this server to start its last election.</summary>
     internal bool IsTransfer => _isTransfer;
 
+    /// <summary>Whether this server has voted, but cannot tell anybody yet.</summary>
+    private bool IsFlushingVote => VotedFor != NodeId.None && DurableHardState != new HardState(Term, VotedFor);
+
+    private Ballot CurrentBallot => Role == Role.PreCandidate ? _preVotes : _votes;
+
     /// <summary>Whether a server's vote in the last election has arrived here.</summary>
-    internal bool HasVoteOf(NodeId voter) => _ballot.HasGranted(voter);
+    internal bool HasVoteOf(NodeId voter) => CurrentBallot.HasGranted(voter);
 
     /// <summary>Sets the data of this server's first entry as a leader, if no leader has written one before.</summary>
     /// <param name="origin">The last index of the log before the first election.</param>
@@ -68,7 +74,7 @@ public sealed partial class Raft
         EnterTerm(Term.Next, Id);
         RestartElectionTimer();
         // This server's own vote counts, and the requests are sent, when term and vote are durable.
-        _ballot.Clear();
+        _votes.Clear();
         _electionNumber = ++_lastNumber;
         _isTransfer = isTransfer;
         AskForVotes();
@@ -87,11 +93,11 @@ public sealed partial class Raft
         var after = Gate();
         foreach (var voter in _followers)
         {
-            if (!Configuration.IsVoter(voter.Id) || _ballot.HasAnswered(voter.Id))
+            if (!Configuration.IsVoter(voter.Id) || CurrentBallot.HasAnswered(voter.Id))
                 continue;
             Send(
                 Role == Role.PreCandidate
-                    ? new Message(Id, voter.Id, Term, _electionNumber, new PreVote(Log.LastIndex, Log.LastTerm))
+                    ? new Message(Id, voter.Id, Term, _lastPreElection, new PreVote(Log.LastIndex, Log.LastTerm))
                     : new Message(
                         Id, voter.Id, Term, _electionNumber,
                         new RequestVote(Log.LastIndex, Log.LastTerm, _isTransfer)),
@@ -131,25 +137,35 @@ public sealed partial class Raft
     private bool IsUpToDate(LogIndex lastIndex, Term lastTerm) =>
         lastTerm > Log.LastTerm || (lastTerm == Log.LastTerm && lastIndex >= Log.LastIndex);
 
+    /// <summary>The others learn of a vote only now, so the election's time counts from here.</summary>
+    private void OnVoteDurable()
+    {
+        // Without pre-votes, the next attempt raises the term. So it must wait for the flushes of the others.
+        _electionDeadline = _now + (_electionTimeout * (_options.PreVote ? 1 : DiskStretch));
+        if (Role == Role.Candidate)
+            CountVote(Id, granted: true);
+    }
+
+    /// <summary>
+    /// Votes still count while their candidate asks for the next pre-votes, because its term has not changed. So an
+    /// election completes however long the voters flush, and no timeout has to grow.
+    /// </summary>
     private void OnVoteReply(in Message message)
     {
         // The request leaves only after our own vote is durable. An earlier reply is forged.
-        if (Role == Role.Candidate && message.Term == Term && message.Number == _electionNumber
+        if (Role is Role.Candidate or Role.PreCandidate && message.Term == Term && message.Number == _electionNumber
             && DurableHardState == new HardState(Term, Id))
             CountVote(message.From, message.VoteReply.Granted);
     }
 
     private void CountVote(NodeId voter, bool granted)
     {
-        switch (_ballot.Record(Configuration, voter, granted))
+        switch (_votes.Record(Configuration, voter, granted))
         {
-            case ElectionOutcome.Won when Role == Role.PreCandidate:
-                StartElection(isTransfer: false);
-                break;
             case ElectionOutcome.Won:
                 BecomeLeader();
                 break;
-            case ElectionOutcome.Lost:
+            case ElectionOutcome.Lost when Role == Role.Candidate:
                 BecomeFollower();
                 break;
         }
@@ -181,7 +197,7 @@ public sealed partial class Raft
             LeaderChanges++;
         Role = Role.Follower;
         Leader = _lastLeader = leader;
-        _lastContact = _now;
+        _lastContact = _lastMessageAt = _now;
         _hurryUntil = long.MinValue;
         RestartElectionTimer();
     }

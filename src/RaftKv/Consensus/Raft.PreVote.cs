@@ -12,15 +12,17 @@ public sealed partial class Raft
     /// <summary>Finds out whether this server could win an election. Changes nothing but its role.</summary>
     private void StartPreElection()
     {
+        if (Role == Role.Follower)
+            _electionNumber = NoElection;
         Role = Role.PreCandidate;
         // Clients need not wait for this leader any more.
         ForgetLeader();
         DrawElectionTimeout();
         RestartElectionTimer();
-        _ballot.Clear();
-        _electionNumber = ++_lastPreElection;
+        _preVotes.Clear();
+        _lastPreElection++;
         AskForVotes();
-        CountVote(Id, granted: true);
+        CountPreVote(Id, granted: true);
     }
 
     /// <summary>
@@ -40,8 +42,17 @@ public sealed partial class Raft
 
     private void OnPreVoteReply(in Message message)
     {
-        if (Role == Role.PreCandidate && message.Number == _electionNumber)
-            CountVote(message.From, message.PreVoteReply.Granted);
+        if (Role == Role.PreCandidate && message.Number == _lastPreElection)
+            CountPreVote(message.From, message.PreVoteReply.Granted);
+    }
+
+    private void CountPreVote(NodeId voter, bool granted)
+    {
+        var outcome = _preVotes.Record(Configuration, voter, granted);
+        if (outcome == ElectionOutcome.Won)
+            StartElection(isTransfer: false);
+        else if (outcome == ElectionOutcome.Lost)
+            BecomeFollower();
     }
 
     /// <summary>

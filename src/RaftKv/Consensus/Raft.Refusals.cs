@@ -56,6 +56,9 @@ public sealed partial class Raft
             return sender is null ? "the sender is no member here" : "the sender may not send it now";
         if (message.Kind is MessageKind.RequestVote or MessageKind.PreVote && HearsLeader(message, sender))
             return "it still hears a leader";
+        // The pre-vote would leave together with the vote, and let its candidate depose the winner.
+        if (message.Kind == MessageKind.PreVote && IsFlushingVote)
+            return "its vote is not on disk yet";
         return Refuses(message) ? "no correct server sends it" : null;
     }
 

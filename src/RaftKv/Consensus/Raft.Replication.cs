@@ -154,7 +154,10 @@ public sealed partial class Raft
             return;
         // A follower that has lost its disk may have voted for another leader. Its response confirms no round.
         follower.Answered(reply.IsBlank || follower.HasLostEntries ? 0 : reply.Round, _now);
+        follower.Followed(_rounds.BegunAt(follower.Round));
         ConfirmRounds();
+        if (follower.State == ReplicationState.Snapshot)
+            follower.SnapshotProgress.HeartbeatAnswered(message.Number, _now);
         if (reply.Accepted)
         {
             Accepted(follower, message.Number, reply.Index);
@@ -173,7 +176,12 @@ public sealed partial class Raft
             return;
         }
 
+        var advances = index > follower.Match;
         follower.Accepted(number, index, Log.BaseIndex, _lastNumber + 1);
+        if (advances)
+            ExtendTransfer(follower);
+        if (advances && follower.Round < _rounds.Last)
+            follower.Followed(_now);
         // The log was compacted beyond the snapshot that the follower has received. Send the newest one next.
         if (follower.State == ReplicationState.Snapshot && follower.SnapshotProgress.Snapshot.Index <= follower.Match)
             follower.SendSnapshot(Snapshot, _configurations.At(Snapshot.Index), _lastNumber + 1);

@@ -92,7 +92,7 @@ public sealed partial class Raft
             ? progress.Configuration
             : _configurations.At(chunk.Snapshot.Index);
         var install = chunk with { Configuration = configuration };
-        progress.Sent(install, windowBytes, _now);
+        progress.Sent(install, windowBytes, _lastNumber, _now);
         _pace.Sent(chunk.Data.Length, _now);
         Send(new Message(Id, follower.Id, Term, read.Number, install));
     }

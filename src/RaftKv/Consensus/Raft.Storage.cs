@@ -73,10 +73,11 @@ public sealed partial class Raft
 
     private void OnPersisted(long token)
     {
+        var wasFlushingVote = IsFlushingVote;
         _durability.Complete(token, _now);
         if (Role == Role.Leader)
             AdvanceCommit();
-        else if (Role == Role.Candidate && DurableHardState == new HardState(Term, Id))
-            CountVote(Id, granted: true);
+        else if (wasFlushingVote && !IsFlushingVote && Leader == NodeId.None)
+            OnVoteDurable();
     }
 }

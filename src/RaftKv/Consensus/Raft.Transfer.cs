@@ -9,6 +9,7 @@ public sealed partial class Raft
     private long _transferNumber;
     private Term _transferTerm;
     private long _transferDeadline;
+    private LogIndex _commitBeforeTransfer;
     private bool _isSuccessorTold;
 
     /// <summary>The next leader during a leadership transfer.</summary>
@@ -35,9 +36,23 @@ public sealed partial class Raft
     private void BeginTransfer(NodeId successor, long number)
     {
         (Successor, _transferNumber, _transferTerm, _isSuccessorTold) = (successor, number, Term, false);
-        _transferDeadline = _now + _options.ElectionTimeout.Ticks;
+        _commitBeforeTransfer = CommitIndex;
+        RestartTransferTimer();
         // The successor will be elected although the others hear this leader.
         _lease.GiveUp();
+    }
+
+    private void RestartTransferTimer() => _transferDeadline = _now + (_options.ElectionTimeout.Ticks * DiskStretch);
+
+    /// <summary>
+    /// Gives a successor more time while it receives the backlog, for which new writes would wait anyway. One that is
+    /// further behind gets none, because this leader accepts no commands meanwhile.
+    /// </summary>
+    private void ExtendTransfer(Progress advancing)
+    {
+        if (advancing.Id == Successor && advancing.State == ReplicationState.Replicate
+            && advancing.Match >= _commitBeforeTransfer)
+            RestartTransferTimer();
     }
 
     /// <summary>
@@ -86,7 +101,7 @@ public sealed partial class Raft
         Send(new Message(Id, Successor, Term, ++_lastNumber, default(TimeoutNow)));
     }
 
-    /// <summary>Tells the successor again in each round, until an election time-out has passed.</summary>
+    /// <summary>Tells the successor again in each round, until the transfer times out.</summary>
     private void CheckTransfer()
     {
         _isSuccessorTold = false;

@@ -16,7 +16,8 @@ public sealed partial class Raft
 {
     private readonly RaftOptions _options;
     private readonly RandomBelow _random;
-    private readonly Ballot _ballot = new();
+    private readonly Ballot _votes = new();
+    private readonly Ballot _preVotes = new();
     private readonly Func<NodeId, long> _matchOf;
     private readonly Durability _durability;
     private readonly ConfigurationHistory _configurations;
@@ -41,6 +42,7 @@ public sealed partial class Raft
         _matchOf = voter => MatchIndex(voter).Value;
         _roundOf = voter => voter == Id ? _rounds.Last : Follower(voter)?.Round ?? 0;
         _answeredAt = voter => Follower(voter)?.AnsweredAt ?? long.MinValue;
+        _followedAt = voter => voter == Id ? _now : Follower(voter)?.FollowedAt ?? long.MinValue;
         _lease = new Lease(options);
         // After a restart, assume a leader was heard just now: it may still hold a lease.
         _lastContact = now;
@@ -202,6 +204,9 @@ public sealed partial class Raft
             case Input.AnnounceCommitKind:
                 AnnounceCommit();
                 break;
+            case Input.LinkBusyKind:
+                OnLinkBusy(input.Target, input.Term);
+                break;
             case Input.MarkKind:
                 OnMark(input.Command);
                 break;
@@ -228,6 +233,8 @@ public sealed partial class Raft
         else if (!CanCampaign)
             // Forget the silent leader, so that clients are no longer sent to it.
             ForgetLeader();
+        else if (IsFlushingVote && Leader == NodeId.None)
+            RestartElectionTimer();
         else if (DiskHangs)
             PostponeElection();
         else if (_options.PreVote)

@@ -19,7 +19,9 @@ internal sealed class SnapshotProgress(RaftOptions options)
     private long _windowBytes;
     private int _longestChunk;
     private long _shortestRoundTrip;
-    private long _advancedAt;
+
+    // Since when the reply to the oldest chunk is due: a later heartbeat was answered, so the chunk has left the link.
+    private long? _dueSince;
 
     /// <summary>The snapshot being sent.</summary>
     public SnapshotId Snapshot { get; private set; }
@@ -79,8 +81,9 @@ internal sealed class SnapshotProgress(RaftOptions options)
     /// <summary>Records that the chunk was read and sent.</summary>
     /// <param name="chunk">The chunk. Storage may have returned the start of a newer snapshot instead.</param>
     /// <param name="windowBytes">See <see cref="Input.WindowBytes"/>.</param>
+    /// <param name="lastNumber">The number of the leader's last request.</param>
     /// <param name="now">The time.</param>
-    public void Sent(in InstallSnapshot chunk, long windowBytes, long now)
+    public void Sent(in InstallSnapshot chunk, long windowBytes, long lastNumber, long now)
     {
         var number = Reading;
         if (chunk.Snapshot != Snapshot || chunk.Offset != NextOffset)
@@ -89,7 +92,14 @@ internal sealed class SnapshotProgress(RaftOptions options)
         Reading = 0;
         _windowBytes = windowBytes;
         _longestChunk = Math.Max(_longestChunk, chunk.Data.Length);
-        _inflight.Add(new Chunk(number, chunk.Offset, chunk.Offset + chunk.Data.Length, now));
+        _inflight.Add(new Chunk(number, chunk.Offset, chunk.Offset + chunk.Data.Length, now, lastNumber));
+    }
+
+    /// <summary>Records the reply to a heartbeat.</summary>
+    public void HeartbeatAnswered(long number, long now)
+    {
+        if (_inflight.Count > 0 && number > _inflight[0].SentAfter)
+            _dueSince ??= now;
     }
 
     /// <summary>Records the reply to a chunk. It also acknowledges the earlier ones.</summary>
@@ -108,12 +118,11 @@ internal sealed class SnapshotProgress(RaftOptions options)
 
         _inflight.RemoveRange(0, position + 1);
         Offset = nextOffset;
-        _advancedAt = now;
+        _dueSince = null;
         ResizeWindow(now - chunk.SentAt);
     }
 
-    private bool SeemsLost(long now) =>
-        _inflight.Count > 0 && now - Math.Max(_inflight[0].SentAt, _advancedAt) >= options.ElectionTimeout.Ticks;
+    private bool SeemsLost(long now) => now - _dueSince >= options.ElectionTimeout.Ticks;
 
     private void ResizeWindow(long roundTrip)
     {
@@ -127,9 +136,10 @@ internal sealed class SnapshotProgress(RaftOptions options)
         Offset = offset;
         Reading = 0;
         _inflight.Clear();
+        _dueSince = null;
         _windowChunks = 1;
         _shortestRoundTrip = long.MaxValue;
     }
 
-    private readonly record struct Chunk(long Number, long Offset, long End, long SentAt);
+    private readonly record struct Chunk(long Number, long Offset, long End, long SentAt, long SentAfter);
 }

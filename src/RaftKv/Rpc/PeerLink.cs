@@ -96,6 +96,13 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         }
     }
 
+    /// <summary>Sends a report, if the peer is connected and knows such reports.</summary>
+    public void Send(ArrivalReport report)
+    {
+        if (_dialer.IsReady && Version >= ProtocolVersions.WithProgress)
+            _dialer.Send(report.Write(_frames));
+    }
+
     /// <summary>Sends an empty message to a service, if the peer is connected and has that protocol version.</summary>
     public void Notify(ServiceId service, int sinceVersion)
     {

@@ -17,6 +17,9 @@ internal sealed class PeerTraffic(NodeId peer)
     /// <summary>The timestamp until which the other node's report of a full heap counts.</summary>
     public long HeapIsFullUntil { get; set; } = long.MinValue;
 
+    /// <summary>The timestamp before which the other node gets no further report of a long message.</summary>
+    public long NextArrivalReportAt { get; set; } = long.MinValue;
+
     /// <summary>The bytes that have arrived.</summary>
     public long ReceivedBytes { get; set; }
 

@@ -72,6 +72,15 @@ internal static partial class MessageCodec
         return error is null;
     }
 
+    /// <summary>Reads the sender and its term from the beginning of a body.</summary>
+    public static (NodeId From, Term Term) PeekSender(ReadOnlySpan<byte> begun)
+    {
+        var envelope = new FieldReader(begun);
+        var from = new NodeId(envelope.SmallNumber(1));
+        _ = envelope.SmallNumber(2);
+        return (from, new Term(envelope.Number(3)));
+    }
+
     private static bool TryReadAppend(ref FieldReader fields, out AppendEntries append)
     {
         var (previous, previousTerm) = (new LogIndex(fields.Number(1)), new Term(fields.Number(2)));

@@ -19,6 +19,9 @@ public readonly record struct ServiceId(ushort Value)
 
     /// <summary>Empty messages by which a node tells its leaders that its heap is full. Since protocol 6.</summary>
     internal static ServiceId FullHeap => new(8);
+
+    /// <summary>Takes each <see cref="ArrivalReport"/>. Since protocol 8.</summary>
+    internal static ServiceId Arrivals => new(9);
 }
 
 /// <summary>The receiver of a frame within a node.</summary>

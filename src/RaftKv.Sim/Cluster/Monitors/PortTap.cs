@@ -60,6 +60,8 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
 
     private void CheckMessage(in Frame frame)
     {
+        if (frame.Route.Service == ServiceId.Arrivals && _told.Version < ProtocolVersions.WithProgress && !IsFaulty)
+            Fail($"has protocol {_told.Version}, but {remote} reports the parts of a message");
         if (IsFaulty || !MessageCodec.TryRead(frame.Body, out var message, out _))
             return;
         var isTooNew = message.Kind == MessageKind.AppendEntries && message.AppendEntries.TakesNoLease;

@@ -17,6 +17,11 @@ internal sealed class ConsensusService(NodeId self, ReceiveFromPeer receive, Fun
     /// <summary>Counts the bytes of the messages.</summary>
     public PeerLinks? Links { get; init; }
 
+    /// <summary>Gets the parts of long messages.</summary>
+    public BusyLinks? BusyLinks { get; init; }
+
+    public void OnPartOfMessage(in Frame begun, Hello sender) => BusyLinks?.Receiving(begun, sender.From);
+
     public string? OnMessage(in Frame frame, Hello sender)
     {
         if (!MessageCodec.TryRead(frame.Body, out var message, out var error))

@@ -98,6 +98,10 @@ internal sealed class PeerLinks(
             LinkTo(server, reported, configuration).Send(message, group, stamp);
     }
 
+    /// <summary>Sends a report to a node if it is connected.</summary>
+    public void Send(NodeId server, ArrivalReport report) =>
+        _links.Find(link => link.Server == server).Link?.Send(report);
+
     /// <summary>Why no message reaches a replica, or <see langword="null"/> if the connection works.</summary>
     public string? WhyUnreachable(NodeId replica)
     {

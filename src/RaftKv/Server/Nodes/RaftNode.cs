@@ -74,7 +74,10 @@ public sealed class RaftNode : IDisposable
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
         Audit = new AuditLog(platform);
-        Register(ServiceId.Consensus, new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links });
+        var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
+        Register(ServiceId.Arrivals, busy);
+        var consensus = new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links, BusyLinks = busy };
+        Register(ServiceId.Consensus, consensus);
         Register(ServiceId.Administration, new AdministrationService(this, platform, self, options.Rpc));
     }
 

@@ -38,6 +38,9 @@ internal interface IReplica : IDisposable
     /// <summary>See <see cref="Input.Gone"/>.</summary>
     void Gone(NodeId server);
 
+    /// <summary>See <see cref="Input.LinkBusy"/>.</summary>
+    void LinkBusy(NodeId peer, Term term);
+
     /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>
     void Fail(Exception fault);
 

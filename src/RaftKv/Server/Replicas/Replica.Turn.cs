@@ -22,6 +22,8 @@ public sealed partial class Replica<TResult>
 
     void IReplica.Gone(NodeId server) => _inbox.Add(Input.Gone(server));
 
+    void IReplica.LinkBusy(NodeId peer, Term term) => _inbox.Add(Input.LinkBusy(peer, term));
+
     void IReplica.Fail(Exception fault) => Fail(fault);
 
     void IReplicaLoop.ScheduleTurn() => _inbox.ScheduleTurn();

@@ -242,7 +242,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         : !State.IsConsistent ? _pendingReads.Wait()
         : _ready;
 
-    /// <summary>Transfers leadership if this replica leads. Takes little more than an election time-out.</summary>
+    /// <summary>Transfers leadership if this replica leads. Gives up when the successor makes no progress.</summary>
     /// <param name="target">The new leader; none: the leader chooses a voter.</param>
     public Task<TransferStatus> TransferAsync(NodeId target = default)
     {

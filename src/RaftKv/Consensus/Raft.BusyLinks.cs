@@ -1,0 +1,60 @@
+namespace RaftKv.Consensus;
+
+// On a narrow link, heartbeats and their responses wait behind entries. The driver reports that such a link still
+// carries data, and that counts as contact. It confirms no round, so reads and leases do not rely on it.
+public sealed partial class Raft
+{
+    /// <summary>
+    /// For how many election timeouts the data of other groups explains a peer's silence. Their data shows that the
+    /// peer's node runs, but not that its replica of this group does.
+    /// </summary>
+    private const int TimeoutsBehindOtherGroups = 30;
+
+    /// <summary>When the leader's last message for this group, or a part of one, arrived.</summary>
+    private long _lastMessageAt;
+
+    /// <summary>Whether a heartbeat or its response is late. Until then, a busy link is no news.</summary>
+    internal bool IsOverdue(NodeId peer, long now)
+    {
+        var due = now - _options.HeartbeatInterval.Ticks;
+        return Role == Role.Leader ? Follower(peer)?.FollowedAt < due : peer == Leader && _lastContact < due;
+    }
+
+    private void OnLinkBusy(NodeId peer, Term term)
+    {
+        if (Role == Role.Leader && Follower(peer) is { } follower)
+            OnLinkBusy(follower, term);
+        else if (Role == Role.Follower && peer == Leader)
+            OnLeadersLinkBusy(term);
+    }
+
+    private void OnLeadersLinkBusy(Term term)
+    {
+        if (term == Term)
+        {
+            Follow(Leader);
+        }
+        else if (MayWaitBehindOtherGroups(_lastMessageAt))
+        {
+            _lastContact = _now;
+            RestartElectionTimer();
+        }
+    }
+
+    private void OnLinkBusy(Progress follower, Term term)
+    {
+        if (term == Term)
+        {
+            follower.Answered(0, _now);
+            follower.Followed(_now);
+            ExtendTransfer(follower);
+        }
+        else if (MayWaitBehindOtherGroups(follower.LastMessageAt))
+        {
+            follower.Followed(_now);
+        }
+    }
+
+    private bool MayWaitBehindOtherGroups(long since) =>
+        _now - since < _options.ElectionTimeout.Ticks * TimeoutsBehindOtherGroups;
+}
