@@ -84,7 +84,7 @@ internal sealed record BottleneckSettings
             QuorumCheckers = [AllServers],
             SnapshotEveryEntries = [1_000_000],
             TrailingEntries = [0],
-            SegmentKilobytes = [256],
+            SegmentKilobytes = [1024],
             HistoryBytes = [1 << 26],
             UnlikeServers = [0],
             ValuesOnDisk = [0],
@@ -100,7 +100,12 @@ internal sealed record BottleneckSettings
         var isForwarded = client == BottleneckClient.EtcdAtFollower;
         var hasOlderFollowers = client == BottleneckClient.EtcdAtLeader && Often(choose, "older followers");
         var stepMs = choose.One<int>(hasOlderFollowers ? [100] : isForwarded ? [100, 600] : [100, 600, 2400], "step");
-        var writers = Math.Max(isForwarded ? 4 : 1, Pick(choose, "queue", 600, 1500, 3000) / stepMs);
+        var isPatient = Often(choose, "long deadline");
+        // A queue in the client may outlast a lease, whose renewals pass it, or a deadline, which empties it.
+        var queuesInClient = place == BottleneckPlace.ClientLinks;
+        var queueMs = choose.One<int>(queuesInClient && isPatient ? [1500, 10_000] : [600, 1500, 3000], "queue");
+        int[] bursts = queuesInClient && !isPatient ? [3, 40] : [3, 3, 10];
+        var writers = Math.Max(isForwarded ? 4 : 1, queueMs / stepMs);
         return new BottleneckSettings
         {
             Place = place,
@@ -108,8 +113,9 @@ internal sealed record BottleneckSettings
             Step = TimeSpan.FromMilliseconds(stepMs),
             Writers = writers,
             Connections = Math.Min(writers, Pick(choose, "connections", 1, 1, 4)),
-            Deadline = TimeSpan.FromSeconds(Pick(choose, "deadline", 5, 30)),
-            Burst = TimeSpan.FromSeconds(Pick(choose, "burst", 3, 3, 10)),
+            Deadline = TimeSpan.FromSeconds(isPatient ? 30 : 5),
+            // A leader joins the entries of a longer burst to long messages, which older followers do not report.
+            Burst = TimeSpan.FromSeconds(hasOlderFollowers ? 3 : choose.One(bursts)),
             CopiesFromAfar = choose.Choose("far", 3) == 0,
             HasOlderFollowers = hasOlderFollowers,
         };

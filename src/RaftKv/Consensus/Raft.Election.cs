@@ -140,15 +140,15 @@ public sealed partial class Raft
     /// <summary>The others learn of a vote only now, so the election's time counts from here.</summary>
     private void OnVoteDurable()
     {
-        // Without pre-votes, the next attempt raises the term. So it must wait for the flushes of the others.
-        _electionDeadline = _now + (_electionTimeout * (_options.PreVote ? 1 : DiskStretch));
+        // Rivals would grant a pre-vote at once, and the next term would waste the votes that are still being flushed.
+        _electionDeadline = _now + (_electionTimeout * DiskStretch);
         if (Role == Role.Candidate)
             CountVote(Id, granted: true);
     }
 
     /// <summary>
     /// Votes still count while their candidate asks for the next pre-votes, because its term has not changed. So an
-    /// election completes however long the voters flush, and no timeout has to grow.
+    /// election completes even if the voters' disks are much slower than the candidate's.
     /// </summary>
     private void OnVoteReply(in Message message)
     {

@@ -160,7 +160,7 @@ internal sealed class BottleneckRig
         BottleneckClient.EtcdAtLeader => new EtcdLoadClient(World, _host, () => Leader, Settings.Deadline),
         BottleneckClient.EtcdAtFollower => new EtcdLoadClient(World, _host, () => Followers.Last(), Settings.Deadline),
         _ => new ClerkLoadClient(
-            [.. Enumerable.Range(0, Settings.Connections).Select(_ => NewClerk(Settings.Deadline))], Operator),
+            [.. Enumerable.Range(0, Settings.Connections).Select(_ => NewClerk(Settings.Deadline))]),
     };
 
     /// <summary>The Clerk first asks a follower.</summary>

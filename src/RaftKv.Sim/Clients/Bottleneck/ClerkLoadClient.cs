@@ -2,14 +2,14 @@ using RaftKv.Client;
 
 namespace RaftKv.Sim.Clients;
 
-/// <summary>Clerks that the writers share, and another one that holds a lease.</summary>
-internal sealed class ClerkLoadClient(IReadOnlyList<Clerk> writers, Clerk holder) : ILoadClient
+/// <summary>Clerks that the writers share. The first one also holds the lease.</summary>
+internal sealed class ClerkLoadClient(IReadOnlyList<Clerk> clerks) : ILoadClient
 {
     public async Task<bool> PutAsync(int writer, byte[] value)
     {
         try
         {
-            await writers[writer % writers.Count].PutAsync($"k{writer}", value);
+            await clerks[writer % clerks.Count].PutAsync($"k{writer}", value);
             return true;
         }
         catch (ClerkException)
@@ -22,7 +22,7 @@ internal sealed class ClerkLoadClient(IReadOnlyList<Clerk> writers, Clerk holder
     {
         try
         {
-            return await holder.KeepLeaseAsync(lease) is not null;
+            return await clerks[0].KeepLeaseAsync(lease) is not null;
         }
         catch (ClerkException)
         {

@@ -4,7 +4,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Clients;
 
 /// <summary>
-/// Writers that each wait for their last answer fill the bottleneck, while another client renews a lease. All calls
+/// Writers that each wait for their last answer fill the bottleneck, while another caller renews a lease. All calls
 /// can meet their deadlines.
 /// </summary>
 internal sealed class FullLoadCheck(BottleneckRig rig)

@@ -17,7 +17,7 @@ internal sealed class OverloadCheck(BottleneckRig rig)
     /// <summary>The elections that one change of the leader may take, because votes can split.</summary>
     private const int MostElections = 6;
 
-    /// <summary>The candidate's vote, the voter's, and the leader's first entry, each behind an earlier flush.</summary>
+    /// <summary>The candidate's vote, the voter's, and the first entry, each behind an earlier flush.</summary>
     private const int FlushesPerElection = 6;
 
     /// <summary>A Clerk tries the dead leader once or twice, and pauses.</summary>
@@ -58,7 +58,11 @@ internal sealed class OverloadCheck(BottleneckRig rig)
     private void CheckBurst()
     {
         var terms = rig.Terms;
-        RequireRecovery("a burst", AddBacklog(rig.Settings.Burst));
+        var backlog = AddBacklog(rig.Settings.Burst);
+        // At their deadline, a client drops the writes that it has not given to a connection.
+        var sent = rig.Settings.Deadline + ((_shortBacklog + Step) * rig.Settings.Connections);
+        var isDropped = rig.Settings.Place == BottleneckPlace.ClientLinks && sent < backlog;
+        RequireRecovery("a burst", isDropped ? sent : backlog);
         rig.RequireSameTerms(terms, "a burst");
     }
 
