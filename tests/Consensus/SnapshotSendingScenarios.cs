@@ -154,6 +154,25 @@ public sealed class SnapshotSendingScenarios
     }
 
     [Fact]
+    public void A_chunk_is_resent_only_when_a_later_heartbeat_shows_that_it_has_left_the_link()
+    {
+        var leader = SendingLeader(out var read);
+        leader.Step(Input.SnapshotRead(read, new(leader.Raft.Snapshot, 0, 10, new byte[4])));
+        for (var beat = 0; beat < 100; beat++)
+            leader.Elapse();
+        Assert.Empty(leader.SnapshotReads);
+
+        var heartbeat = leader.Take()[1];
+        var lacksSnapshot = new AppendReply(false, LogIndex.Zero, Term.Zero);
+        leader.Receive(new Message(heartbeat.To, heartbeat.From, heartbeat.Term, heartbeat.Number, lacksSnapshot));
+        Assert.Empty(leader.SnapshotReads);
+        for (var beat = 0; beat < 5; beat++)
+            leader.Elapse();
+
+        Assert.Equal(read.Number, Assert.Single(leader.SnapshotReads).Number);
+    }
+
+    [Fact]
     public void An_acknowledgement_of_an_older_snapshot_does_not_end_the_transfer()
     {
         var leader = SendingLeader(out var read);

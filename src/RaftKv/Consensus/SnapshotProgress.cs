@@ -106,10 +106,16 @@ internal sealed class SnapshotProgress(RaftOptions options)
     public void Answered(long number, long nextOffset, long now)
     {
         var position = _inflight.FindIndex(each => each.Number == number);
-        // If the follower could not store the chunk, resend it after a while, not at once.
-        if (position < 0 || nextOffset == _inflight[position].Offset)
+        if (position < 0)
             return;
         var chunk = _inflight[position];
+        if (nextOffset == chunk.Offset)
+        {
+            // The follower could not store the chunk. Resend it after a while, not at once.
+            _dueSince ??= now;
+            return;
+        }
+
         if (nextOffset != chunk.End || number == Reading)
         {
             ContinueAt(nextOffset);
