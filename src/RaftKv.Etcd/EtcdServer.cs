@@ -72,9 +72,11 @@ public sealed class EtcdServer : IDisposable
         };
         var blocks = new BlockPool();
         var streams = new StreamBudget(services.Memory);
-        var uploads = new Uploads(services.Memory, node.Rpc.StallTimeout);
+        // The timers of the platform belong to the loop, and connections run on the thread pool.
+        var time = TimeProvider.System;
+        var uploads = new Uploads(services.Memory, node.Rpc.StallTimeout, time);
         var host = CreateHost(options, limit, serve => context =>
-            new PortConnection(context, services.Memory, services.Refusals, uploads, node.Rpc.StallTimeout)
+            new PortConnection(context, services.Memory, services.Refusals, uploads, node.Rpc.StallTimeout, time)
                 .RunAsync(serve, blocks, streams));
         var etcd = new EtcdServer(host, services, platform.Loop)
         {

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftKv.Scheduling;
 
 namespace RaftKv.Etcd.Connections;
@@ -29,13 +28,14 @@ internal sealed class ConnectionStreams : IDisposable
     private readonly StreamBudget _budget;
     private readonly MemoryHold _idleMemory;
     private readonly MemoryHold _drainingMemory;
-    private readonly Timer _expiry;
+    private readonly TimeProvider _time;
+    private readonly ITimer _expiry;
 
     // The ids of the streams whose calls have not begun, and the times at which the kept streams have ended.
     private readonly Queue<int> _opened = [];
     private readonly List<long> _spares = [];
     private readonly Queue<long> _draining = [];
-    private TaskCompletionSource? _changed;
+    private TaskCompletionSource<bool>? _changed;
     private int _lastId;
     private long _lastOpenedAt;
     private int _shortCalls;
@@ -44,12 +44,13 @@ internal sealed class ConnectionStreams : IDisposable
     private bool _isExpiryDue;
     private bool _isDisposed;
 
-    public ConnectionStreams(StreamBudget budget, MemoryAccount memory)
+    public ConnectionStreams(StreamBudget budget, MemoryAccount memory, TimeProvider time)
     {
         _budget = budget;
+        _time = time;
         _idleMemory = new MemoryHold(memory, MemoryUse.Connections);
         _drainingMemory = new MemoryHold(memory, MemoryUse.Requests);
-        _expiry = new Timer(static streams => ((ConnectionStreams)streams!).Expire(), this, -1, -1);
+        _expiry = time.CreateTimer(_ => Expire(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>The number of streams that Kestrel keeps because their requests have not ended.</summary>
@@ -72,7 +73,7 @@ internal sealed class ConnectionStreams : IDisposable
             if (!MayOpen)
                 return false;
             _lastId = id;
-            _lastOpenedAt = Stopwatch.GetTimestamp();
+            _lastOpenedAt = _time.GetTimestamp();
             _opened.Enqueue(id);
             if (_spares.Count > 0)
                 _spares.RemoveAt(_spares.Count - 1);
@@ -84,7 +85,7 @@ internal sealed class ConnectionStreams : IDisposable
     /// <summary>Waits until <see cref="TryOpen"/> may succeed.</summary>
     public async Task WaitAsync()
     {
-        var changed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var changed = new TaskCompletionSource<bool>(TaskCreationOptions.RunContinuationsAsynchronously);
         lock (_gate)
         {
             if (MayOpen)
@@ -92,11 +93,12 @@ internal sealed class ConnectionStreams : IDisposable
             _changed = changed;
         }
 
-        await changed.Task.WaitAsync(_waitTime).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        using var timer = _time.CreateTimer(
+            _ => changed.TrySetResult(false), null, _waitTime, Timeout.InfiniteTimeSpan);
+        if (await changed.Task)
+            return;
         lock (_gate)
         {
-            if (changed.Task.IsCompleted)
-                return;
             // Further calls are admitted or refused like all others. A stream that was reset never gets a call.
             _areCallsSlow = true;
             _opened.Clear();
@@ -131,7 +133,7 @@ internal sealed class ConnectionStreams : IDisposable
     {
         lock (_gate)
         {
-            _draining.Enqueue(Stopwatch.GetTimestamp());
+            _draining.Enqueue(_time.GetTimestamp());
             Update();
         }
     }
@@ -144,7 +146,7 @@ internal sealed class ConnectionStreams : IDisposable
             _shortCalls -= wasWaiting ? 0 : 1;
             _areCallsSlow &= _shortCalls >= PortConnection.GuaranteedCalls;
             if (_spares.Count < MostSpares)
-                _spares.Add(Stopwatch.GetTimestamp());
+                _spares.Add(_time.GetTimestamp());
             Update();
         }
     }
@@ -163,7 +165,7 @@ internal sealed class ConnectionStreams : IDisposable
         }
     }
 
-    private static bool IsExpired(long since) => Stopwatch.GetElapsedTime(since) >= KeepTime;
+    private bool IsExpired(long since) => _time.GetElapsedTime(since) >= KeepTime;
 
     private void Expire()
     {
@@ -183,7 +185,7 @@ internal sealed class ConnectionStreams : IDisposable
     private void Update()
     {
         Count();
-        _changed?.SetResult();
+        _changed?.TrySetResult(true);
         _changed = null;
     }
 

@@ -1,18 +1,17 @@
-using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 
 namespace RaftKv.Etcd.Connections;
 
 /// <summary>The output of a connection, which knows since when its socket has taken nothing.</summary>
-internal sealed class MonitoredOutput(PipeWriter inner) : PipeWriter
+internal sealed class MonitoredOutput(PipeWriter inner, TimeProvider time) : PipeWriter
 {
     // A timestamp; 0 while no flush waits.
     private long _blockedSince;
 
     /// <summary>How long the present flush has waited; <see langword="null"/> if none does.</summary>
     public TimeSpan? BlockedFor =>
-        Volatile.Read(ref _blockedSince) is not 0 and var since ? Stopwatch.GetElapsedTime(since) : null;
+        Volatile.Read(ref _blockedSince) is not 0 and var since ? time.GetElapsedTime(since) : null;
 
     public override bool CanGetUnflushedBytes => inner.CanGetUnflushedBytes;
 
@@ -39,7 +38,7 @@ internal sealed class MonitoredOutput(PipeWriter inner) : PipeWriter
     [AsyncMethodBuilder(typeof(PoolingAsyncValueTaskMethodBuilder<>))]
     private async ValueTask<FlushResult> WaitAsync(ValueTask<FlushResult> flush)
     {
-        Volatile.Write(ref _blockedSince, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _blockedSince, time.GetTimestamp());
         try
         {
             return await flush;

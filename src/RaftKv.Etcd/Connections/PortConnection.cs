@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using System.Runtime.InteropServices;
@@ -17,8 +16,8 @@ namespace RaftKv.Etcd.Connections;
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
 internal sealed class PortConnection(
-    ConnectionContext context, MemoryAccount memory, RefusalCounts refusals, Uploads uploads, TimeSpan stallTimeout)
-    : ClientConnection
+    ConnectionContext context, MemoryAccount memory, RefusalCounts refusals, Uploads uploads, TimeSpan stallTimeout,
+    TimeProvider time) : ClientConnection
 {
     /// <summary>So many short calls of a connection never wait for a stream, and are never refused.</summary>
     public const int GuaranteedCalls = 4;
@@ -90,8 +89,8 @@ internal sealed class PortConnection(
         {
             // Kestrel must learn of the end from the input, after EndWaitingCallsAsync.
             context.ConnectionClosed = ended.Token;
-            _output = new MonitoredOutput(transport.Output);
-            Streams = new ConnectionStreams(budget, memory);
+            _output = new MonitoredOutput(transport.Output, time);
+            Streams = new ConnectionStreams(budget, memory, time);
             context.Transport = new Transport(new PacedInput(transport.Input, this, Streams), _output);
             context.Features.Set<IMemoryPoolFeature>(blocks);
         }
@@ -110,7 +109,7 @@ internal sealed class PortConnection(
         }
     }
 
-    public void NoteInputOnItsWay() => Volatile.Write(ref _inputOnItsWayAt, Stopwatch.GetTimestamp());
+    public void NoteInputOnItsWay() => Volatile.Write(ref _inputOnItsWayAt, time.GetTimestamp());
 
     /// <summary>Decides whether a call fits into the connection's share of the calls in progress.</summary>
     /// <remarks>
@@ -169,10 +168,10 @@ internal sealed class PortConnection(
     /// </summary>
     public async Task EndWaitingCallsAsync()
     {
-        var began = Stopwatch.GetTimestamp();
+        var began = time.GetTimestamp();
         await _inputEnded.CancelAsync();
-        while (Volatile.Read(ref _waiting) > 0 && Stopwatch.GetElapsedTime(began) < stallTimeout)
-            await Task.Delay(PollInterval);
+        while (Volatile.Read(ref _waiting) > 0 && time.GetElapsedTime(began) < stallTimeout)
+            await Task.Delay(PollInterval, time);
     }
 
     /// <summary>Releases a call that has ended, as soon as the connection has taken what it has written.</summary>

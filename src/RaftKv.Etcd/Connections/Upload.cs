@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Pipelines;
 using RaftKv.Etcd.Calls;
@@ -8,7 +7,7 @@ namespace RaftKv.Etcd.Connections;
 
 /// <summary>A request of which only a part has arrived. See <see cref="Uploads"/>.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and may be cancelled after the end.")]
-internal sealed class Upload(PortConnection connection)
+internal sealed class Upload(PortConnection connection, TimeProvider time)
 {
     private readonly CancellationTokenSource _ending = new();
 
@@ -25,7 +24,7 @@ internal sealed class Upload(PortConnection connection)
     {
         using var onCancel = cancellationToken.UnsafeRegister(
             static ending => ((CancellationTokenSource)ending!).Cancel(), _ending);
-        Volatile.Write(ref _readingSince, Stopwatch.GetTimestamp());
+        Volatile.Write(ref _readingSince, time.GetTimestamp());
         try
         {
             return await body.ReadAsync(_ending.Token);
@@ -45,7 +44,7 @@ internal sealed class Upload(PortConnection connection)
     public void EndIfStalled(TimeSpan timeout)
     {
         var since = Volatile.Read(ref _readingSince);
-        if (since == 0 || _isStalled || Stopwatch.GetElapsedTime(Math.Max(since, connection.InputOnItsWayAt)) < timeout)
+        if (since == 0 || _isStalled || time.GetElapsedTime(Math.Max(since, connection.InputOnItsWayAt)) < timeout)
             return;
         _isStalled = true;
         _ = _ending.CancelAsync();

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-using System.Diagnostics.CodeAnalysis;
 using RaftKv.Etcd.Calls;
 using RaftKv.Scheduling;
 
@@ -12,8 +10,8 @@ namespace RaftKv.Etcd.Connections;
 /// </summary>
 /// <param name="memory">The account of the node.</param>
 /// <param name="stallTimeout">See <see cref="Rpc.RpcOptions.StallTimeout"/>.</param>
-[SuppressMessage("Design", "CA1001", Justification = "A semaphore without a wait handle holds no resource.")]
-internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
+/// <param name="time">The clock. Any thread must be able to use it.</param>
+internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeProvider time)
 {
     /// <summary>A waiter outlasts the stalled uploads before it.</summary>
     private const int TimeoutsOfWaiter = 2;
@@ -24,14 +22,14 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
     private readonly Lock _gate = new();
     private readonly HashSet<Upload> _uploads = [];
     private readonly HashSet<PortConnection> _waiting = [];
-    private readonly SemaphoreSlim _turnToArrive = new(1);
-    private readonly SemaphoreSlim _turnToDecode = new(1);
+    private readonly WaitingLine _toArrive = new(time, TimeoutsOfWaiter * stallTimeout);
+    private readonly WaitingLine _toDecode = new(time, TimeoutsOfWaiter * stallTimeout);
     private MemoryHold? _borrower;
     private long _bytes;
     private long _searchedAt;
 
     /// <summary>Whether complete requests wait for room, which no other long one may then take.</summary>
-    public bool AreWaitingToDecode => _turnToDecode.CurrentCount == 0;
+    public bool AreWaitingToDecode => !_toDecode.IsEmpty;
 
     /// <summary>One long request at a time may use the memory of small work, so unread answers stop no put.</summary>
     private long FreeBytesForOne => memory.FreeBytesForWork(isSmall: !memory.IsHeapFull);
@@ -45,7 +43,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
     /// <summary>Follows an upload until <see cref="Remove"/>.</summary>
     public Upload Add(PortConnection connection)
     {
-        var upload = new Upload(connection);
+        var upload = new Upload(connection, time);
         lock (_gate)
             _uploads.Add(upload);
         return upload;
@@ -61,7 +59,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
     }
 
     /// <summary>Reserves the bytes of an upload, if there is room and no other one waits.</summary>
-    public bool TryReserve(Upload upload, long bytes) => _turnToArrive.CurrentCount > 0 && TryGrant(upload, bytes);
+    public bool TryReserve(Upload upload, long bytes) => _toArrive.IsEmpty && TryGrant(upload, bytes);
 
     /// <summary>Waits for room for the bytes of an upload.</summary>
     /// <returns>False if it must be refused.</returns>
@@ -83,7 +81,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
         unread.Resize(AdmittingTransport.ReadAheadBytes);
         try
         {
-            return await WaitAsync(_turnToArrive, () => TryGrant(upload, bytes), MayArriveLater, cancellationToken);
+            return await WaitAsync(_toArrive, () => TryGrant(upload, bytes), MayArriveLater, cancellationToken);
         }
         finally
         {
@@ -97,7 +95,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
     /// <summary>Waits until a call with a complete request has so much memory.</summary>
     /// <returns>False if it must be refused.</returns>
     public Task<bool> WaitToDecodeAsync(MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
-        _turnToDecode, () => call.TryResize(bytes) || TryBorrow(call, bytes),
+        _toDecode, () => call.TryResize(bytes) || TryBorrow(call, bytes),
         () => bytes <= Math.Min(LargeShare, FreeBytesLater), cancellationToken);
 
     /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
@@ -105,9 +103,9 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
     {
         lock (_gate)
         {
-            if (Stopwatch.GetElapsedTime(_searchedAt) < _searchInterval)
+            if (time.GetElapsedTime(_searchedAt) < _searchInterval)
                 return;
-            _searchedAt = Stopwatch.GetTimestamp();
+            _searchedAt = time.GetTimestamp();
             foreach (var upload in _uploads)
                 upload.EndIfStalled(stallTimeout);
         }
@@ -115,29 +113,17 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout)
 
     private static long WithCopies(long bytes) => HttpCall.CopiesOfRequest * bytes;
 
-    /// <summary>The first waiter polls, because memory becomes free in many places and without an event.</summary>
-    private async Task<bool> WaitAsync(
-        SemaphoreSlim turn, Func<bool> tryTake, Func<bool> mayFitLater, CancellationToken cancellationToken)
+    private Task<bool> WaitAsync(
+        WaitingLine line, Func<bool> tryTake, Func<bool> mayFitLater, CancellationToken cancellationToken)
     {
-        var began = Stopwatch.GetTimestamp();
-        var timeout = TimeoutsOfWaiter * stallTimeout;
-        if (!await turn.WaitAsync(timeout, cancellationToken))
-            return false;
-        try
-        {
-            while (!tryTake())
-            {
-                if (!mayFitLater() || Stopwatch.GetElapsedTime(began) >= timeout)
-                    return false;
-                EndStalled();
-                await Task.Delay(PortConnection.PollInterval, cancellationToken);
-            }
+        return line.WaitAsync(TakeOrEndStalled, mayFitLater, cancellationToken);
 
-            return true;
-        }
-        finally
+        bool TakeOrEndStalled()
         {
-            turn.Release();
+            if (tryTake())
+                return true;
+            EndStalled();
+            return false;
         }
     }
 

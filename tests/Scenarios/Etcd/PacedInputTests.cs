@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Time.Testing;
 using RaftKv.Etcd.Connections;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
@@ -18,6 +19,7 @@ public sealed class PacedInputTests : IDisposable
     private const int Guaranteed = PortConnection.GuaranteedCalls;
 
     private readonly MemoryAccount _memory = new(100_000_000);
+    private readonly FakeTimeProvider _time = new();
     private readonly Pipe _socket = new();
     private readonly StreamBudget _budget;
     private readonly ConnectionStreams _streams;
@@ -26,10 +28,11 @@ public sealed class PacedInputTests : IDisposable
     public PacedInputTests()
     {
         var timeout = TimeSpan.FromMinutes(1);
+        var uploads = new Uploads(_memory, timeout, _time);
         var connection = new PortConnection(
-            new DefaultConnectionContext(), _memory, new RefusalCounts(), new Uploads(_memory, timeout), timeout);
+            new DefaultConnectionContext(), _memory, new RefusalCounts(), uploads, timeout, _time);
         _budget = new StreamBudget(_memory);
-        _streams = new ConnectionStreams(_budget, _memory);
+        _streams = new ConnectionStreams(_budget, _memory, _time);
         _input = new PacedInput(_socket.Reader, connection, _streams);
     }
 
@@ -38,7 +41,7 @@ public sealed class PacedInputTests : IDisposable
     [Fact]
     public async Task All_connections_together_get_a_bounded_number_of_streams()
     {
-        var others = Enumerable.Range(0, 200).Select(_ => new ConnectionStreams(_budget, _memory)).ToList();
+        var others = Enumerable.Range(0, 200).Select(_ => new ConnectionStreams(_budget, _memory, _time)).ToList();
 
         var opened = others.Sum(other => Enumerable.Range(1, 100).Count(other.TryOpen));
 
@@ -68,25 +71,30 @@ public sealed class PacedInputTests : IDisposable
     {
         _budget.Add(1_000_000);
         await BeginAsync([.. Requests(200), Frame(WindowUpdate, 0)]);
-        var began = TimeProvider.System.GetTimestamp();
+        var began = _time.GetTimestamp();
 
         // No call ever ends. The input would take minutes if each request waited for that.
         for (var frames = 0; frames <= 200;)
         {
-            var more = await ReadFramesAsync();
-            for (; more > 0; more--)
+            var reading = ReadFramesAsync();
+            if (!reading.IsCompleted)
+                _time.Advance(TimeSpan.FromSeconds(1));
+            for (var more = await reading; more > 0; more--)
                 _streams.BeginCall(1 + (2 * frames++));
-            Assert.InRange(TimeProvider.System.GetElapsedTime(began).TotalSeconds, 0, 30);
+            Assert.InRange(_time.GetElapsedTime(began).TotalSeconds, 0, 1);
         }
     }
 
     [Fact]
-    public async Task Streams_that_never_get_a_call_return_to_the_budget_while_their_connection_is_idle()
+    public void Streams_that_never_get_a_call_return_to_the_budget_while_their_connection_is_idle()
     {
         var opened = Enumerable.Range(1, 5_000).Count(_streams.TryOpen);
         Assert.False(_budget.HasRoom, $"{opened} streams leave room");
 
-        await Eventually.HoldsAsync("the streams are released", () => _budget.HasRoom && _memory.TotalBytes == 0);
+        _time.Advance(ConnectionStreams.KeepTime);
+
+        Assert.True(_budget.HasRoom);
+        Assert.Equal(0, _memory.TotalBytes);
     }
 
     [Fact]

@@ -4,6 +4,7 @@ using System.IO.Pipelines;
 using System.Text;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.Extensions.Time.Testing;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Connections;
 using RaftKv.Etcd.Protocol;
@@ -24,11 +25,12 @@ public sealed class UploadTests
     private static readonly TimeSpan _never = TimeSpan.FromMinutes(1);
 
     private readonly MemoryAccount _memory = new(36_000_000);
+    private TimeProvider _time = TimeProvider.System;
 
     [Fact]
     public async Task A_complete_request_runs_beside_incomplete_ones()
     {
-        var uploads = new Uploads(_memory, _never);
+        var uploads = new Uploads(_memory, _never, _time);
         var slow = BeginMany(uploads, MostUploads - 1);
 
         Assert.Equal(ValueBytes, await new Client(this, uploads).FinishAsync());
@@ -41,7 +43,7 @@ public sealed class UploadTests
     [Fact]
     public async Task An_upload_without_room_waits_but_only_one_of_each_connection()
     {
-        var uploads = new Uploads(_memory, _never);
+        var uploads = new Uploads(_memory, _never, _time);
         var slow = BeginMany(uploads, MostUploads);
         var first = new Client(this, uploads);
         var second = new Client(this, uploads, first.Connection);
@@ -62,7 +64,7 @@ public sealed class UploadTests
     {
         var others = new MemoryHold(_memory, MemoryUse.Requests);
         others.Resize(_memory.ShareOf(MemoryUse.Requests));
-        var client = new Client(this, new Uploads(_memory, _never), isJson: isJson, valueBytes: 100_000);
+        var client = new Client(this, new Uploads(_memory, _never, _time), isJson: isJson, valueBytes: 100_000);
 
         var waiting = client.FinishAsync();
 
@@ -75,7 +77,7 @@ public sealed class UploadTests
     public async Task Long_requests_run_one_after_the_other_while_unread_answers_fill_the_memory_for_large_work()
     {
         _memory.Add(MemoryUse.Answers, _memory.FreeBytesForWork(isSmall: false));
-        var uploads = new Uploads(_memory, _never);
+        var uploads = new Uploads(_memory, _never, _time);
         var first = new Client(this, uploads, valueBytes: 500_000);
         var second = new Client(this, uploads, valueBytes: 500_000);
 
@@ -87,11 +89,12 @@ public sealed class UploadTests
     [Fact]
     public async Task A_stalled_upload_ends_only_when_another_needs_its_memory()
     {
-        var timeout = TimeSpan.FromMilliseconds(100);
-        var uploads = new Uploads(_memory, timeout);
+        var time = StopTime();
+        var timeout = TimeSpan.FromSeconds(10);
+        var uploads = new Uploads(_memory, timeout, time);
         var stalled = BeginMany(uploads, MostUploads);
         var betweenMessages = new Client(this, uploads, sendsPart: false);
-        await Task.Delay(2 * timeout);
+        time.Advance(2 * timeout);
         Assert.DoesNotContain(stalled, client => client.Reading.IsCompleted);
 
         _ = new Client(this, uploads);
@@ -105,26 +108,33 @@ public sealed class UploadTests
     [Fact]
     public async Task An_upload_has_not_stalled_while_its_input_is_on_its_way()
     {
-        var connection = NewConnection(new Uploads(_memory, _never));
-        var upload = new Upload(connection);
+        var time = StopTime();
+        var connection = NewConnection(new Uploads(_memory, _never, _time));
+        var upload = new Upload(connection, time);
         var body = new Pipe();
         var reading = upload.ReadAsync(body.Reader, default).AsTask();
-        await Task.Delay(50);
-        var began = TimeProvider.System.GetTimestamp();
+        time.Advance(TimeSpan.FromSeconds(9));
         connection.NoteInputOnItsWay();
+        time.Advance(TimeSpan.FromSeconds(9));
 
-        // The time-out is longer than the time since the input, and shorter than the time since the read began.
-        upload.EndIfStalled(TimeProvider.System.GetElapsedTime(began) + TimeSpan.FromMilliseconds(40));
+        upload.EndIfStalled(TimeSpan.FromSeconds(10));
 
         await body.Writer.WriteAsync(new byte[1]);
         Assert.Equal(1, (await reading).Buffer.Length);
+    }
+
+    private FakeTimeProvider StopTime()
+    {
+        var time = new FakeTimeProvider();
+        _time = time;
+        return time;
     }
 
     private List<Client> BeginMany(Uploads uploads, int count) =>
         [.. Enumerable.Range(0, count).Select(_ => new Client(this, uploads))];
 
     private PortConnection NewConnection(Uploads uploads) =>
-        new(new DefaultConnectionContext(), _memory, new RefusalCounts(), uploads, _never);
+        new(new DefaultConnectionContext(), _memory, new RefusalCounts(), uploads, _never, _time);
 
     /// <summary>A put whose client has sent the first half.</summary>
     private sealed class Client
