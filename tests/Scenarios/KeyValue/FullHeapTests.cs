@@ -28,6 +28,8 @@ public sealed class FullHeapTests
         Assert.Equal(KvStatus.Ok, await ExecuteAsync(put));
 
         heap.Live = heap.Measured = Limit / 10 * 9;
+        await rig.SleepAsync(TimeSpan.FromSeconds(1) + Rig.Moment);
+        Assert.Equal(KvStatus.Busy, await ExecuteAsync(put));
         await rig.SleepAsync(LabCluster.ElectionTimeout * 5);
 
         Assert.Equal(KvStatus.Busy, await ExecuteAsync(put));
@@ -39,6 +41,9 @@ public sealed class FullHeapTests
         Assert.False(call.TryResize(MemoryAccount.SmallBytes + 1));
 
         heap.Live = Limit / 2;
+        await rig.SleepAsync(LabCluster.ElectionTimeout * 2);
+        // A follower's last report still counts: an older release sends only one in each election timeout.
+        Assert.Equal(isLeader ? KvStatus.Ok : KvStatus.Busy, await ExecuteAsync(put));
         await rig.SleepAsync(LabCluster.ElectionTimeout * 5);
 
         Assert.Equal(KvStatus.Ok, await ExecuteAsync(put));

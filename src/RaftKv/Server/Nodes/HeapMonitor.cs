@@ -12,24 +12,29 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed partial class HeapMonitor(RaftNode node) : IRpcService, IDisposable
 {
-    /// <summary>For how many intervals a peer's report counts, so that it outlasts the loss of the next one.</summary>
-    private const int IntervalsOfReport = 3;
+    /// <summary>For how many election timeouts a peer's report counts. It outlasts the loss of the next one.</summary>
+    private const int TimeoutsOfReport = 3;
+
+    /// <summary>A heap fills no more slowly because the election timeout is long.</summary>
+    private static readonly TimeSpan _longestInterval = TimeSpan.FromSeconds(1);
 
     private readonly ILogger _log = node.Platform.Logging.CreateLogger("RaftKv.Memory");
     private TimeSpan _interval;
+    private TimeSpan _reportLifetime;
     private ITimer? _timer;
 
     /// <summary>Raised after each measurement of the heap.</summary>
     public event Action? Measured;
 
     /// <summary>Measures the heap regularly, if the node has a limit and the platform a figure.</summary>
-    public void Start(TimeSpan interval)
+    public void Start(TimeSpan electionTimeout)
     {
-        _interval = interval;
+        _interval = electionTimeout < _longestInterval ? electionTimeout : _longestInterval;
+        _reportLifetime = TimeoutsOfReport * electionTimeout;
         if (_timer is not null || node.Memory.LimitBytes == 0 || node.Platform.LiveHeapBytes is null)
             return;
         _timer = node.Time.CreateIdleTimer(Measure);
-        _timer.FireIn(interval);
+        _timer.FireIn(_interval);
     }
 
     /// <summary>A voter whose heap is full; <see langword="null"/> if there is none.</summary>
@@ -50,7 +55,7 @@ internal sealed partial class HeapMonitor(RaftNode node) : IRpcService, IDisposa
 
     public string? OnMessage(in Frame message, Hello sender)
     {
-        node.Links.TrafficOf(sender.From)?.HeapIsFullUntil = Deadline.After(node.Time, IntervalsOfReport * _interval);
+        node.Links.TrafficOf(sender.From)?.HeapIsFullUntil = Deadline.After(node.Time, _reportLifetime);
         return null;
     }
 
