@@ -190,7 +190,7 @@ internal abstract class HttpCall : IDisposable
     public abstract IMessage? TryParse(
         MessageParser parser, ReadOnlySequence<byte> buffer, bool isComplete, out long length);
 
-    /// <summary>The most bytes of the request that begins in a buffer, as far as they are known.</summary>
+    /// <summary>The announced length of the request that begins in a buffer, or else what has arrived.</summary>
     public abstract long ExpectedLength(ReadOnlySequence<byte> buffer);
 
     /// <inheritdoc cref="RequestReader.TryReserveDecoding"/>

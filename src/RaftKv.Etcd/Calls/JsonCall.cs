@@ -109,7 +109,7 @@ internal sealed class JsonCall : HttpCall
         var text = new SequenceReader<byte>(buffer);
         text.AdvancePastAny(" \t\r\n"u8);
         if (buffer.Length > RequestReader.ShortBytes)
-            return Math.Min(_headers.ContentLength ?? MaxTextBytes, MaxTextBytes);
+            return Math.Min(_headers.ContentLength ?? buffer.Length, MaxTextBytes);
         return text.End ? 0 : buffer.Length;
     }
 

@@ -25,6 +25,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
     private readonly WaitingLine _toArrive = new(time, TimeoutsOfWaiter * stallTimeout);
     private readonly WaitingLine _toDecode = new(time, TimeoutsOfWaiter * stallTimeout);
     private MemoryHold? _borrower;
+    private Upload? _beyondLimit;
     private long _bytes;
     private long _searchedAt;
 
@@ -55,11 +56,15 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
         {
             _uploads.Remove(upload);
             Resize(upload, 0);
+            if (_beyondLimit == upload)
+                _beyondLimit = null;
         }
     }
 
-    /// <summary>Reserves the bytes of an upload, if there is room and no other one waits.</summary>
-    public bool TryReserve(Upload upload, long bytes) => _toArrive.IsEmpty && TryGrant(upload, bytes);
+    /// <summary>Reserves the bytes of an upload, if there is room. A new upload overtakes none that waits.</summary>
+    /// <remarks>An upload of unknown length calls this as it grows. The waiters may need it to end.</remarks>
+    public bool TryReserve(Upload upload, long bytes) =>
+        (upload.Bytes > 0 || _toArrive.IsEmpty) && TryGrant(upload, bytes);
 
     /// <summary>Waits for room for the bytes of an upload.</summary>
     /// <returns>False if it must be refused.</returns>
@@ -138,18 +143,26 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
         return true;
     }
 
-    /// <summary>An upload leaves the node enough memory to decode it.</summary>
+    /// <summary>
+    /// An upload leaves the node enough memory to decode it. One at a time may exceed the limit, because uploads that
+    /// fill it before any is complete would otherwise wait for each other.
+    /// </summary>
     private bool TryGrant(Upload upload, long bytes)
     {
         lock (_gate)
         {
-            var hasRoom = _bytes == upload.Bytes
-                ? WithCopies(bytes) <= FreeBytesForOne
-                : bytes <= memory.Policy.UploadBytes - _bytes
-                    && WithCopies(bytes) <= memory.FreeBytesForWork(isSmall: false);
-            if (hasRoom)
-                Resize(upload, bytes);
-            return hasRoom;
+            var hasRoom = bytes - upload.Bytes <= memory.Policy.UploadBytes - _bytes
+                && WithCopies(bytes) - upload.Bytes <= memory.FreeBytesForWork(isSmall: false);
+            if (!hasRoom)
+            {
+                var isAnotherBeyond = _beyondLimit is not null && _beyondLimit != upload;
+                if (isAnotherBeyond || WithCopies(bytes) - upload.Bytes > FreeBytesForOne)
+                    return false;
+                _beyondLimit = upload;
+            }
+
+            Resize(upload, bytes);
+            return true;
         }
     }
 

@@ -19,8 +19,8 @@ public sealed class UploadTests
 {
     private const int ValueBytes = 1_000_000;
 
-    /// <summary>The memory has room for so many uploads, and for two of them to be decoded.</summary>
-    private const int MostUploads = 7;
+    /// <summary>So many uploads get memory, the last beyond the limit. Two can be decoded together.</summary>
+    private const int MostUploads = 8;
 
     private static readonly TimeSpan _never = TimeSpan.FromMinutes(1);
 
@@ -38,6 +38,21 @@ public sealed class UploadTests
         foreach (var client in slow)
             Assert.Equal(ValueBytes, await client.FinishAsync());
         Assert.Equal(0, _memory.TotalBytes);
+    }
+
+    [Fact]
+    public async Task An_upload_without_a_length_is_charged_for_what_has_arrived()
+    {
+        var uploads = new Uploads(_memory, _never, _time);
+
+        var slow = Enumerable.Range(0, 60)
+            .Select(_ => new Client(this, uploads, isJson: true, valueBytes: 90_000)).ToList();
+
+        // Each has sent half of its 120,000 letters of Base64.
+        Assert.InRange(_memory.BytesOf(MemoryUse.Connections), 60 * 60_000, 60 * 61_000);
+        Assert.Equal(ValueBytes, await new Client(this, uploads).FinishAsync());
+        foreach (var client in slow)
+            Assert.Equal(90_000, await client.FinishAsync());
     }
 
     [Fact]
