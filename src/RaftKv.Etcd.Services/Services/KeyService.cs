@@ -111,9 +111,18 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
             throw EtcdException.Unimplemented("RangeStream does not support revision filters");
         var scan = await access.PermitAsync(KvRequest.Scan(RangeConversion.ToScan(request)), call);
         using var reader = new RangeReader(store, call);
-        var result = await reader.ExecuteAsync(scan, request.Serializable);
-        access.Confirm(scan, call);
-        await reader.StreamAsync(request, result);
+        using var parts = new RangeParts(store, call, request);
+        await SendFirstAsync();
+        while (!parts.IsComplete)
+            await parts.SendNextAsync();
+
+        // A method of its own, so that the first page does not stay in memory until the end.
+        async Task SendFirstAsync()
+        {
+            var result = await reader.ExecuteAsync(scan, request.Serializable);
+            access.Confirm(scan, call);
+            await parts.SendFirstAsync(result, reader);
+        }
     }
 
     private async Task PutAsync(PutRequest request, Call call)

@@ -104,33 +104,6 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
         await SendAsync(new ListResponse(response, response.Kvs, RangeResponse.KvsFieldNumber, keys));
     }
 
-    /// <summary>Sends the response to a range in parts, each about as long as the longest request.</summary>
-    public async Task StreamAsync(RangeRequest request, KvResult result)
-    {
-        var (keys, more) = await SelectAsync(request, result.Page!);
-        _views.Dispose();
-        var part = new RangeResponse();
-        var bytes = 0L;
-        foreach (var key in keys)
-        {
-            var size = key.CalculateSize();
-            if (part.Kvs.Count > 0 && bytes + size > store.Limits.MaxRequestBytes)
-            {
-                await call.WriteAsync(new RangeStreamResponse { RangeResponse = part });
-                part = new RangeResponse();
-                bytes = 0;
-            }
-
-            part.Kvs.Add(key);
-            bytes += size;
-        }
-
-        part.Header = store.Header(result.Revision);
-        part.More = more;
-        part.Count = result.Page!.Count;
-        await call.WriteAsync(new RangeStreamResponse { RangeResponse = part });
-    }
-
     /// <summary>Sends the response to a deletion.</summary>
     public async Task SendAsync(DeleteRangeResponse response, KvResult result)
     {
@@ -213,7 +186,7 @@ internal sealed class RangeReader(Store store, Call call) : IDisposable
 
     /// <summary>Reads, filters and sorts a range.</summary>
     /// <exception cref="EtcdException">Other large ranges use the memory that this one needs.</exception>
-    private async ValueTask<(IEnumerable<Protocol.KeyValue> Keys, bool More)> SelectAsync(
+    public async ValueTask<(IEnumerable<Protocol.KeyValue> Keys, bool More)> SelectAsync(
         RangeRequest request, KvPage page, bool keepsMessages = false)
     {
         var selection = new RangeSelection(request, keepsMessages);
