@@ -165,8 +165,11 @@ internal abstract class Call : IClientFlow
     }
 
     /// <summary>Adds any number of responses for which the call has reserved, with their memory.</summary>
-    public void Write(IReadOnlyList<IMessage> responses, long bytes)
+    /// <remarks>If they exceed what was granted, they count as a turn, and leave the shared room alone.</remarks>
+    public void Write(IReadOnlyList<IMessage> responses, long bytes, bool isOverdrawn)
     {
+        if (isOverdrawn)
+            Reservation.BeginTurn();
         Reservation.AddUnsent(bytes, mayRefuse: false);
         for (var i = 0; i < responses.Count; i++)
             Add(responses[i]);

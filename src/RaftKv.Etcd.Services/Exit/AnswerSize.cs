@@ -25,9 +25,6 @@ internal readonly record struct AnswerSize(long Least, long Most, bool IsUnknown
 
     public static AnswerSize Unknown => new(MemoryAccount.SmallBytes, MemoryAccount.SmallBytes, IsUnknown: true);
 
-    /// <summary>The next event of a stream of watches. It may use the memory that is kept for small work.</summary>
-    public static AnswerSize OfEvent(long bytes) => new(1, bytes);
-
     /// <summary>Estimates the result of a request from the values that its keys have at this member now.</summary>
     public static AnswerSize Of(KvRequest request, KvStateMachine machine, KvLimits limits)
     {

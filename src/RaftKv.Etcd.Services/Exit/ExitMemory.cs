@@ -18,6 +18,18 @@ internal sealed class ExitMemory(
 
     public RefusalCounts Refusals => refusals;
 
+    /// <summary>What events may still take, within their share and beside small work. It may be negative.</summary>
+    public long FreeBytesForEvents
+    {
+        get
+        {
+            // Of the memory for small work, responses get a third. See FitsBesideSmallWork.
+            var unreserved = Math.Max(0, account.UnreservedBytes);
+            var ofSmallWork = account.FreeBytesForWork(isSmall: true) - unreserved - (2 * BytesTakenFromSmallWork);
+            return Math.Min(LimitOf(MemoryUse.Events) - BytesOf(MemoryUse.Events), unreserved + (ofSmallWork / 3));
+        }
+    }
+
     private long BytesTakenFromSmallWork => Math.Clamp(
         -account.UnreservedBytes, 0, account.BytesOf(MemoryUse.Answers) + account.BytesOf(MemoryUse.Events));
 

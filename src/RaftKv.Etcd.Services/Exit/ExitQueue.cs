@@ -12,6 +12,7 @@ namespace RaftKv.Etcd.Exit;
 /// <remarks>
 /// A connection that holds nothing may use the whole limit. One that holds something gets more only within its share
 /// and the first half of the limit. So slow clients leave room for the first answer of every other connection.
+/// Events follow the rules of the <see cref="EventRoom"/> instead.
 /// </remarks>
 internal sealed class ExitQueue : IDisposable
 {
@@ -43,6 +44,7 @@ internal sealed class ExitQueue : IDisposable
     {
         Use = use;
         Memory = memory;
+        Room = use == MemoryUse.Events ? new EventRoom(memory) : null;
         SmallBytes = limits.SmallAnswerBytes;
         _platform = platform;
         _limit = memory.LimitOf(use);
@@ -53,6 +55,9 @@ internal sealed class ExitQueue : IDisposable
     public MemoryUse Use { get; }
 
     public ExitMemory Memory { get; }
+
+    /// <summary>The memory of events; <see langword="null"/> in the queue of answers.</summary>
+    public EventRoom? Room { get; }
 
     /// <inheritdoc cref="EtcdLimits.SmallAnswerBytes"/>
     public int SmallBytes { get; }
@@ -68,10 +73,12 @@ internal sealed class ExitQueue : IDisposable
     /// <summary>The connections with calls that wait.</summary>
     public IReadOnlyCollection<ConnectionShare> Waiting => _waiting;
 
-    /// <summary>Whether even a connection that holds nothing must wait.</summary>
-    public bool IsFull => Used >= _limit || !Memory.NodeHasMemory(1);
+    private int BusyStreams => _holders.Count + _waiters;
 
     private long Used => Memory.BytesOf(Use);
+
+    /// <summary>Whether a flush that began at this time, and ends now, shows a slow client.</summary>
+    public bool IsLongAgo(long timestamp) => _platform.Time.GetElapsedTime(timestamp) >= _stalls.ShortTimeout;
 
     /// <summary>Whether an answer needs no reservation.</summary>
     public bool IsSmall(AnswerSize size) => Use == MemoryUse.Answers && size.Most <= SmallBytes && !size.IsUnknown;
@@ -84,18 +91,17 @@ internal sealed class ExitQueue : IDisposable
     /// <returns>False if the call was cancelled first, which is also how a refusal ends it.</returns>
     public ValueTask<bool> AdmitAsync(Reservation reservation, AnswerSize size)
     {
-        if (IsNext(reservation) && TryAdmit(reservation, size))
+        if (TryShare(reservation, size) || (IsNext(reservation) && TryAdmit(reservation, size)))
             return new ValueTask<bool>(true);
         return WaitAsync(new ExitWaiter(reservation, size));
     }
 
     /// <summary>
-    /// The bytes of changes that a stream may read now without waiting for its turn; 0 if there is no room. The more
-    /// streams wait, the less each takes.
+    /// The bytes of changes that a stream may read now without a reservation. The more streams send or wait, the less
+    /// each takes. A stream that has reserved gets nothing further.
     /// </summary>
-    public long AllowanceOf(Reservation stream) => IsNext(stream) && IsWithinLimits(stream) && NodeHasMemory(stream, 1)
-        ? 1 + (MostWeight / (_waiters + 1))
-        : 0;
+    public long AllowanceOf(Reservation stream) =>
+        stream.IsHeld ? 0 : Reservation.WithoutCopy(Room!.PartBeside(BusyStreams));
 
     /// <summary>Decides whether an answer of one page may be larger than its estimate.</summary>
     public EtcdException? RefusalOfGrowth(Reservation reservation, long growth) =>
@@ -204,7 +210,7 @@ internal sealed class ExitQueue : IDisposable
         var waiter = share.Waiters.Peek();
         if (!waiter.IsGone)
         {
-            if (TryAdmit(waiter.Reservation, waiter.Size))
+            if (TryShare(waiter.Reservation, waiter.Size) || TryAdmit(waiter.Reservation, waiter.Size))
                 waiter.SetResult(true);
             else if (_holders.Count == 0 && Use == MemoryUse.Answers && !Memory.NodeHasMemory(waiter.Size.Least))
                 waiter.Reservation.Call.CancelSoon(Memory.Refuse());
@@ -218,7 +224,34 @@ internal sealed class ExitQueue : IDisposable
         return true;
     }
 
-    private bool TryAdmit(Reservation reservation, AnswerSize size)
+    /// <summary>
+    /// Admits an event out of turn. A fast stream soon gives its memory back, so it divides the free bytes only with
+    /// the streams of its own connection.
+    /// </summary>
+    private bool TryShare(Reservation stream, AnswerSize size)
+    {
+        if (Room is null || size.IsUnknown)
+            return false;
+        var others = stream.IsSlow ? BusyStreams : stream.Share.Holders;
+        if (Reservation.WithCopy(size.Most) > Room.PartBeside(others))
+            return false;
+        stream.Admit(size.Most, isUnknown: false);
+        return true;
+    }
+
+    private bool TryAdmit(Reservation reservation, AnswerSize size) =>
+        Room is null ? TryAdmitAnswer(reservation, size) : TryBeginTurn(reservation, size);
+
+    private bool TryBeginTurn(Reservation stream, AnswerSize size)
+    {
+        if (stream.Share.Weight > _limit / Shares || !Room!.HasTurn)
+            return false;
+        stream.BeginTurn();
+        stream.Admit(size.Most, isUnknown: false);
+        return true;
+    }
+
+    private bool TryAdmitAnswer(Reservation reservation, AnswerSize size)
     {
         if (size.IsUnknown && _unknown >= MostUnknown)
             return false;
@@ -229,13 +262,11 @@ internal sealed class ExitQueue : IDisposable
             return true;
         }
 
-        // A connection's only answer may be smaller than its estimate. And watches go on, one at a time, in a node
-        // that has no room at all.
-        var isAlone = Use == MemoryUse.Events && _holders.Count == 0;
-        var hasMemory = size.Least == 0 || (isWithinLimits && (isAlone || Memory.NodeHasMemory(size.Least)));
+        // A connection's only answer may be smaller than its estimate.
+        var hasMemory = size.Least == 0 || (isWithinLimits && Memory.NodeHasMemory(size.Least));
         if (reservation.Share.Holders > 0 || !hasMemory)
             return false;
-        reservation.Admit(Use == MemoryUse.Events ? size.Most : size.Least, size.IsUnknown);
+        reservation.Admit(size.Least, size.IsUnknown);
         return true;
     }
 

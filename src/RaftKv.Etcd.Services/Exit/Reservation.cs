@@ -20,7 +20,9 @@ internal sealed class Reservation : IDisposable
     private long _unsent;
     private bool _isLong;
     private bool _hasSent;
+    private bool _isInTurn;
     private int _progress;
+    private long _sendingSince;
 
     public Reservation(ExitQueue queue, Call call)
     {
@@ -49,6 +51,7 @@ internal sealed class Reservation : IDisposable
     public long LongBytes { get; private set; }
 
     /// <summary>The part of <see cref="Bytes"/> that counts towards the connection's share.</summary>
+    /// <remarks>Of events, only those in a turn count.</remarks>
     public long Weight { get; private set; }
 
     /// <summary>Whether the call builds an answer of an <see cref="AnswerSize.IsUnknown"/> size.</summary>
@@ -62,6 +65,23 @@ internal sealed class Reservation : IDisposable
 
     /// <summary>When the client last took a part of the response; <see langword="null"/> between flushes.</summary>
     public long? TookAt { get; private set; }
+
+    /// <summary>Whether a flush has taken long, and none has been quick in a turn since then.</summary>
+    public bool IsSlow { get; private set; }
+
+    /// <summary>The memory of responses together with the connection's copy.</summary>
+    public static long WithCopy(long bytes) => bytes + Math.Min(bytes, CopiedBytes);
+
+    /// <summary>The inverse of <see cref="WithCopy"/>.</summary>
+    public static long WithoutCopy(long bytes) => Math.Max(bytes / 2, bytes - CopiedBytes);
+
+    /// <summary>Counts a stream's next flush in that half of the <see cref="EventRoom"/> which has turns.</summary>
+    public void BeginTurn()
+    {
+        _queue.Room!.Add(-Bytes, _isInTurn);
+        _isInTurn = true;
+        _queue.Room.Add(Bytes, _isInTurn);
+    }
 
     /// <summary>Takes the room that the queue has granted.</summary>
     public void Admit(long bytes, bool isUnknown)
@@ -108,7 +128,7 @@ internal sealed class Reservation : IDisposable
     public void BeginSending()
     {
         _progress = Call.Progress;
-        TookAt = _queue.Now;
+        TookAt = _sendingSince = _queue.Now;
     }
 
     /// <summary>Notes whether the client has taken anything since the last look.</summary>
@@ -125,6 +145,8 @@ internal sealed class Reservation : IDisposable
     public void EndSending()
     {
         NoteTaken();
+        // A short flush proves no speed, because the socket's buffer takes it at once.
+        IsSlow = _queue.IsLongAgo(_sendingSince) || (IsSlow && !_isInTurn);
         _hasSent = true;
         _unsent = 0;
         Update(isHeld: IsMeasured);
@@ -138,8 +160,6 @@ internal sealed class Reservation : IDisposable
         Update(isHeld: false);
     }
 
-    private static long WithCopy(long bytes) => bytes + Math.Min(bytes, CopiedBytes);
-
     private void NoteTaken()
     {
         if (TookAt is not null && !Call.IsEnding)
@@ -151,7 +171,9 @@ internal sealed class Reservation : IDisposable
     {
         var bytes = isHeld ? WithCopy(_estimate + _built + _unsent) : 0;
         var longBytes = _isLong ? bytes : 0;
-        var weight = Math.Min(bytes, _queue.MostWeight);
+        var weight = Use == MemoryUse.Answers || _isInTurn ? Math.Min(bytes, _queue.MostWeight) : 0;
+        _queue.Room?.Add(bytes - Bytes, _isInTurn);
+        _isInTurn &= isHeld;
         _queue.Memory.Add(Use, bytes - Bytes, longBytes - LongBytes);
         Share.Weight += weight - Weight;
         var hasShrunk = bytes < Bytes;

@@ -18,7 +18,6 @@ internal sealed class StallMonitor : IDisposable
     private readonly ExitQueue _queue;
     private readonly TimeProvider _time;
     private readonly TimeSpan _stallTimeout;
-    private readonly TimeSpan _shortTimeout;
     private readonly TimeSpan _waiterTimeout;
     private readonly ITimer _timer;
     private bool _isArmed;
@@ -29,10 +28,13 @@ internal sealed class StallMonitor : IDisposable
         _queue = queue;
         _time = time;
         _stallTimeout = stallTimeout;
-        _shortTimeout = requestTimeout / 5 < stallTimeout ? requestTimeout / 5 : stallTimeout;
+        ShortTimeout = requestTimeout / 5 < stallTimeout ? requestTimeout / 5 : stallTimeout;
         _waiterTimeout = requestTimeout + (TimeoutsOfWaiter * stallTimeout);
         _timer = time.CreateIdleTimer(Look);
     }
+
+    /// <summary>How long a stream of watches may hold up a fast one.</summary>
+    public TimeSpan ShortTimeout { get; }
 
     /// <summary>Looks regularly, until no call waits.</summary>
     public void Start()
@@ -40,7 +42,7 @@ internal sealed class StallMonitor : IDisposable
         if (_isArmed)
             return;
         _isArmed = true;
-        _timer.FireIn(_shortTimeout / LooksPerTimeout);
+        _timer.FireIn(ShortTimeout / LooksPerTimeout);
     }
 
     /// <summary>Counts a refused answer like one that waits, so that its retry finds the stalled calls gone.</summary>
@@ -78,9 +80,11 @@ internal sealed class StallMonitor : IDisposable
         var now = _time.GetTimestamp();
         foreach (var holder in _queue.Holders)
             holder.LookAtProgress(now);
-        // A watch resumes without losing a change, so it gives way sooner if it holds up other connections.
-        var timeout = _queue is { Use: MemoryUse.Events, IsFull: true } ? _shortTimeout : _stallTimeout;
-        var isBlockingOthers = _hasRefused || _queue.Waiting.Any(share => share.Holders == 0);
+        var hasNoTurn = _queue.Room is { HasTurn: false };
+        // A watch resumes without losing a change, so it gives way sooner if it holds up a fast one.
+        var holdsUpFastWatch = hasNoTurn && _queue.Waiting.Any(share => !share.Waiters.Peek().Reservation.IsSlow);
+        var timeout = holdsUpFastWatch ? ShortTimeout : _stallTimeout;
+        var isBlockingOthers = _hasRefused || hasNoTurn || _queue.Waiting.Any(share => share.Holders == 0);
         var stalled = _queue.Holders
             .Where(holder => isBlockingOthers || holder.Share.Waiters.Count > 0)
             .Where(holder => holder.TookAt is { } tookAt

@@ -46,22 +46,25 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
 
     private async Task SendAsync(Call call, WatchSet watches)
     {
+        AnswerSize? wanted = null;
         while (await watches.WaitAsync(call.Cancellation))
         {
-            if (watches.WantedBytes > 0 && !await call.TryReserveAsync(AnswerSize.OfEvent(watches.WantedBytes)))
+            if (wanted is { } size && !await call.TryReserveAsync(size))
                 return;
             var hasResponses = await store.ReadStateAsync(
-                () => WriteNext(call, watches), call, store.Turns.Watches);
+                () => WriteNext(call, watches, ref wanted), call, store.Turns.Watches);
             if (hasResponses && !await call.TryFlushAsync())
                 return;
         }
     }
 
     /// <summary>Counts the responses in the step that makes them, before any other stream can take the room.</summary>
-    private static bool WriteNext(Call call, WatchSet watches)
+    private bool WriteNext(Call call, WatchSet watches, ref AnswerSize? wanted)
     {
-        var responses = call.IsEnding ? [] : watches.Take(call.Allowance);
-        call.Write(responses, responses.Count > 0 ? watches.TakenBytes : 0);
+        var batch = new EventBatch(call.Allowance, wanted?.Most ?? 0, store.Limits.SmallAnswerBytes);
+        var responses = call.IsEnding ? [] : watches.Take(batch);
+        call.Write(responses, batch.BytesWith(responses.Count), batch.IsOverdrawn);
+        wanted = batch.Wanted;
         return responses.Count > 0;
     }
 

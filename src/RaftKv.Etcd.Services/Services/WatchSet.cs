@@ -20,9 +20,6 @@ internal sealed class WatchSet(
     /// <summary>The work of a request or a response, without its events.</summary>
     private const int MessageWork = 12;
 
-    /// <summary>The memory of a response and its header, without its events.</summary>
-    private const int ResponseBytes = 160;
-
     private readonly MemoryHold _memory = new(store.Node.Memory, MemoryUse.Watches);
 
     // The responses to a revision that takes several turns to read.
@@ -47,12 +44,6 @@ internal sealed class WatchSet(
     // Progress waits for the writes that this member had answered when it was asked for.
     private long _leastProgress;
     private WaitingWatches.Waiting? _progressWait;
-
-    /// <summary>The approximate memory of the responses that <see cref="Take"/> has returned last.</summary>
-    public long TakenBytes { get; private set; }
-
-    /// <summary>The memory of a long event. Reserve it before the next <see cref="Take"/>, unless it is 0.</summary>
-    public long WantedBytes { get; private set; }
 
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
     /// <param name="request">The request.</param>
@@ -103,18 +94,14 @@ internal sealed class WatchSet(
 
     private long Revision => store.Revision;
 
-    private bool IsShort(long bytes) => bytes <= store.Limits.SmallAnswerBytes;
-
     /// <summary>Says that there may be something to send.</summary>
     private void Signal() => _requests.Added.Set();
 
     /// <summary>Makes the responses of one slice, if any. The state must be that of an applied entry.</summary>
-    /// <param name="mostBytes">The bytes of changes after which it reads no more; 0: short or reserved ones.</param>
-    public List<WatchResponse> Take(long mostBytes)
+    /// <param name="batch">Limits and counts their memory.</param>
+    public List<WatchResponse> Take(EventBatch batch)
     {
-        TakenBytes = WantedBytes = 0;
-        var hasRoom = mostBytes > 0;
-        while (_requests.Count > 0 && !Turns.IsSliceOver && (hasRoom || IsShort(ResponseBytes * _responses.Count)))
+        while (_requests.Count > 0 && !Turns.IsSliceOver && batch.HasRoomAfter(_responses.Count))
         {
             var asked = _requests.Take();
             if (asked.CreateRequest is { } create)
@@ -127,14 +114,11 @@ internal sealed class WatchSet(
             _leastProgress = store.Answered;
         }
 
-        var bytesLeft = mostBytes;
-        while ((hasRoom ? bytesLeft > 0 : IsShort(TakenBytes)) && _behind.TryPeek(out var watch))
+        while (!batch.IsFull && _behind.TryPeek(out var watch))
         {
             Turns.Add(MessageWork);
             CancelIfDenied(watch);
-            if (!watch.HasEnded)
-                bytesLeft -= Read(watch, mostBytes);
-            if (WantedBytes > 0)
+            if (!watch.HasEnded && !TryRead(watch, batch))
                 break;
             _behind.Dequeue();
             if (Turns.IsSliceOver)
@@ -147,7 +131,6 @@ internal sealed class WatchSet(
             Signal();
         // An idle stream must not keep its last events in memory.
         var responses = _responses;
-        TakenBytes += ResponseBytes * responses.Count;
         _responses = [];
         return responses;
     }
@@ -226,29 +209,19 @@ internal sealed class WatchSet(
         return _nextId++;
     }
 
-    /// <returns>The bytes of the changes.</returns>
-    private long Read(Watch watch, long mostBytes)
+    /// <returns>False if the watch must come first in the next batch.</returns>
+    private bool TryRead(Watch watch, EventBatch batch)
     {
         var reader = watch.Reader;
         if (reader.Refusal is not null)
         {
             Abandon(watch, store.StateMachine.OldestRevision);
-            return 0;
+            return true;
         }
 
-        var changes = new List<KvEvent>();
-        var mustBeShort = mostBytes == 0 && !watch.HasReserved && !reader.IsWithinRevision;
-        var bytes = reader.Read(changes, mostBytes);
-        var memory = bytes + (KvEvent.ObjectsBytes * changes.Count);
-        if (mustBeShort && !IsShort(memory))
-        {
-            reader.RewindTo(changes[0].Revision);
-            watch.HasReserved = true;
-            WantedBytes = memory;
-            return 0;
-        }
-
-        watch.HasReserved &= changes.Count == 0;
+        var changes = batch.Read(watch);
+        if (changes.Count == 0 && batch.IsFull)
+            return false;
         var header = store.Header(reader.Next - 1);
         var unsent = _unsent.Bytes + watch.Add(changes, header, store.Limits.MaxRequestBytes);
         var hasMemory = !reader.IsWithinRevision || _unsent.TryResize(unsent);
@@ -257,17 +230,19 @@ internal sealed class WatchSet(
         {
             // The revision does not fit into the memory. The client must list the keys, as after a compaction.
             Abandon(watch, reader.Next + 1);
-            return bytes;
+            return true;
         }
 
-        if (!reader.IsWithinRevision && TakeResponse(watch, header) is { Count: > 0 } fragments)
+        if (!reader.IsWithinRevision && TakeResponse(watch, header, batch) is { Count: > 0 } fragments)
         {
             _responses.AddRange(fragments);
             watch.IsSilent = false;
         }
 
+        if (batch.Wanted is not null)
+            return false;
         Continue(watch);
-        return bytes;
+        return true;
     }
 
     /// <summary>Ends a watch that cannot get the changes before a revision.</summary>
@@ -286,9 +261,9 @@ internal sealed class WatchSet(
         });
     }
 
-    private IReadOnlyList<WatchResponse> TakeResponse(Watch watch, ResponseHeader header)
+    private IReadOnlyList<WatchResponse> TakeResponse(Watch watch, ResponseHeader header, EventBatch batch)
     {
-        TakenBytes += watch.UnsentBytes;
+        batch.EventBytes += watch.UnsentBytes;
         _unsent.Resize(_unsent.Bytes - watch.UnsentBytes);
         return watch.TakeResponse(header);
     }

@@ -8,27 +8,30 @@ using static RaftKv.Scenarios.Etcd.MeteredMember;
 
 namespace RaftKv.Scenarios.Etcd;
 
-/// <summary>Watchers that read large values slowly take turns, and delay no watcher of short ones.</summary>
+/// <summary>Watchers that read large values slowly take turns, and delay no fast watcher.</summary>
 public sealed class SlowWatcherTests
 {
     private const long LimitBytes = 10_000_000;
-    private const int ValueBytes = 200_000;
+    private const int ValueBytes = 150_000;
     private const int Values = 6;
     private const int Watchers = 12;
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_short_event_passes_while_slow_watchers_hold_all_the_room(bool isBehindProxy) => Run(async member =>
+    [InlineData(false, 1)]
+    [InlineData(true, 1)]
+    [InlineData(false, 6_000)]
+    [InlineData(true, 6_000)]
+    [InlineData(false, 50_000)]
+    public void Shorter_events_pass_while_slow_watchers_wait(bool isBehindProxy, int bytes) => Run(async member =>
     {
         var proxy = isBehindProxy ? new ClientConnection() : null;
         var fast = await WatchAsync(member, "flag", proxy);
         var slow = await BeginSlowWatchersAsync(member, proxy);
 
-        await member.Services.PutAsync("flag");
+        await Task.WhenAll(Enumerable.Range(0, 20).Select(_ => member.Services.PutAsync("flag", bytes)));
         await member.Rig.SleepAsync(Rig.Moment / 10);
 
-        Assert.Equal(1, EventsOf(fast));
+        Assert.Equal(20, EventsOf(fast));
         Assert.InRange(slow.Count(call => EventsOf(call) > 0), 1, Watchers - 1);
         Assert.DoesNotContain(slow, call => call.End.IsCompleted);
     });
@@ -43,17 +46,56 @@ public sealed class SlowWatcherTests
         {
             Assert.InRange(slow.Max(EventsOf) - slow.Min(EventsOf), 0, 2);
             Assert.InRange(memory.BytesOf(MemoryUse.Events), 1, memory.ShareOf(MemoryUse.Events) + (2 * ValueBytes));
-            foreach (var call in slow.FindAll(call => call.Reserved is { HasUnsent: true }))
-            {
-                call.Resume();
-                call.IsStalled = true;
-            }
-
+            EndFlushes(slow);
             await member.Rig.SleepAsync(Rig.Moment / 10);
         }
 
         Assert.All(slow, call => Assert.Equal(Values, EventsOf(call)));
     });
+
+    [Fact]
+    public void Equally_long_events_pass_once_the_others_have_shown_that_they_are_slow() => Run(async member =>
+    {
+        var fast = await WatchAsync(member, "flag", proxy: null);
+        var slow = await BeginSlowWatchersAsync(member, proxy: null);
+        slow.ForEach(call => call.IsTrickling = true);
+        while (slow.Min(EventsOf) < 2)
+        {
+            await member.Rig.SleepAsync(TimeSpan.FromSeconds(2));
+            EndFlushes(slow);
+        }
+
+        for (var values = 0; values < 5; values++)
+            await member.Services.PutAsync("flag", ValueBytes);
+        await member.Rig.SleepAsync(Rig.Moment / 10);
+
+        Assert.Equal(5, EventsOf(fast));
+        Assert.NotEmpty(member.Services.Events.Waiting);
+    });
+
+    [Fact]
+    public void Revisions_of_many_slices_leave_room_for_a_fast_watcher() => Run(async member =>
+    {
+        await member.FillAsync("many", keys: 1_500);
+        var fast = await WatchAsync(member, "flag", proxy: null);
+        for (var watchers = 0; watchers < Watchers; watchers++)
+            (await member.CallAsync(Watch(Below("many")))).IsStalled = true;
+        await member.CallAsync(Delete(Below("many")));
+
+        await member.Services.PutAsync("flag", 6_000);
+        await member.Rig.SleepAsync(Rig.Moment / 10);
+
+        Assert.Equal(1, EventsOf(fast));
+    });
+
+    private static void EndFlushes(List<LabCall> calls)
+    {
+        foreach (var call in calls.FindAll(call => call.Reserved is { HasUnsent: true }))
+        {
+            call.Resume();
+            call.IsStalled = true;
+        }
+    }
 
     private static int EventsOf(LabCall call) =>
         call.Responses.Cast<WatchResponse>().Sum(response => response.Events.Count);

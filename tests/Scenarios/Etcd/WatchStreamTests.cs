@@ -103,12 +103,11 @@ public sealed class WatchStreamTests
         var reader = new LabCall(api, Create("b"), login: null);
         await TakeAsync(rig, reader);
         stalled.IsStalled = true;
-        await api.PutAsync("a", 300);
-        await rig.SleepAsync(Rig.Moment);
-        var held = api.Memory.BytesOf(MemoryUse.Events);
-        Assert.InRange(held, 300, 1500);
-        var ballast = api.Memory.ShareOf(MemoryUse.Events) - held - (isFull ? 0 : 1);
+        var ballast = isFull ? api.Memory.ShareOf(MemoryUse.Events) - 5_000 : 0;
         api.Memory.Add(MemoryUse.Events, ballast);
+        await api.PutAsync("a", 5_000);
+        await rig.SleepAsync(Rig.Moment);
+        Assert.InRange(api.Memory.BytesOf(MemoryUse.Events) - ballast, 5_000, 12_000);
 
         await api.PutAsync("b", 5_000);
         await rig.SleepAsync(LabCluster.ElectionTimeout);

@@ -12,6 +12,7 @@ internal sealed class LabCall : Call
     private readonly Handoff<IMessage?> _requests = new(int.MaxValue);
     private readonly RaftKv.Etcd.Calls.Signal _resumed = new();
     private readonly Login? _login;
+    private int _progress;
 
     public LabCall(
         EtcdServices member, IMessage request, Login? login, bool requiresLeader = false, string? path = null,
@@ -35,6 +36,11 @@ internal sealed class LabCall : Call
 
     /// <summary>Whether the client has stopped reading.</summary>
     public bool IsStalled { get; set; }
+
+    /// <summary>Whether the client takes a few bytes all the time, so that a stalled flush is only slow.</summary>
+    public bool IsTrickling { get; set; }
+
+    public override int Progress => IsTrickling ? ++_progress : _progress;
 
     public override string? Token => _login?.Token;
 

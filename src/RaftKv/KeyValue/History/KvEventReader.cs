@@ -34,6 +34,10 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
         : Next >= machine.OldestRevision ? null
         : KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, (ulong)Next, (ulong)machine.OldestRevision);
 
+    /// <summary>The bytes of a change's key and values.</summary>
+    public static long BytesOf(KvEvent change) =>
+        change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0);
+
     /// <summary>Passes over revisions that have nothing in the range, after all earlier ones were read.</summary>
     public void SkipTo(long next) => Next = next;
 
@@ -51,8 +55,9 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
     /// </summary>
     /// <param name="changes">Gets the changes.</param>
     /// <param name="mostBytes">After so many bytes, the read ends before the next revision.</param>
-    /// <returns>The bytes of their keys and values.</returns>
-    public long Read(List<KvEvent> changes, long mostBytes)
+    /// <param name="bytesPerEvent">What each change counts beside its key and values.</param>
+    /// <returns>The bytes of the changes.</returns>
+    public long Read(List<KvEvent> changes, long mostBytes, long bytesPerEvent = 0)
     {
         if (_records is null)
         {
@@ -69,7 +74,7 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
             if (Step(_records) is { } change)
             {
                 changes.Add(change);
-                bytes += change.Key.Length + change.Item.Value.Length + (change.Previous?.Value.Length ?? 0);
+                bytes += bytesPerEvent + BytesOf(change);
             }
 
             if (!IsWithinRevision)

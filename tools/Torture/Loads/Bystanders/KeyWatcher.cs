@@ -1,24 +1,34 @@
+using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture.Loads;
 
-/// <summary>Watches a short key. In each round, it puts that key and waits for the event.</summary>
+/// <summary>Watches a key. In each round, it puts values of several sizes, and waits for each event.</summary>
 internal sealed class KeyWatcher(Target target) : GrpcBystander("watcher", TimeSpan.FromSeconds(0.5), target)
 {
-    private readonly PutRequest _put = new() { Key = LoadStore.Scratch("bystander/watched") };
+    /// <summary>A flag, a pod of Kubernetes, and a long manifest.</summary>
+    private static readonly int[] _sizes = [0, 6_000, 40_000];
+
+    private readonly ByteString _key = LoadStore.Scratch("bystander/watched");
     private GrpcClient.Stream<WatchResponse>? _watch;
 
     public override async Task OpenAsync()
     {
         _watch = await OpenStreamAsync("/etcdserverpb.Watch/Watch", WatchResponse.Parser);
-        await _watch.WriteAsync(new WatchRequest { CreateRequest = new() { Key = _put.Key } });
+        await _watch.WriteAsync(new WatchRequest { CreateRequest = new() { Key = _key } });
         await ReadAsync();
     }
 
     protected override async Task RunRoundAsync()
     {
-        var revision = (await CallAsync("/etcdserverpb.KV/Put", _put, PutResponse.Parser)).Header.Revision;
+        foreach (var bytes in _sizes)
+            await PutAndWaitAsync(new PutRequest { Key = _key, Value = ByteString.CopyFrom(new byte[bytes]) });
+    }
+
+    private async Task PutAndWaitAsync(PutRequest put)
+    {
+        var revision = (await CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser)).Header.Revision;
         if ((await ReadAsync()).Events is not [var change] || change.Kv.ModRevision != revision)
             throw new IOException($"the next event is not that of revision {revision}");
     }
