@@ -35,7 +35,10 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
             json["keys"] = KeysOf(store);
             json["revision"] = store.Revision;
             json["leases"] = store.LeaseCount;
-            return Task.CompletedTask;
+            var needs = StoreNeeds.Of(store);
+            json["quotaBytes"] = needs.QuotaBytes;
+            json["memoryBytes"] = needs.MemoryBytes;
+            return output.WriteLineAsync(needs.Describe());
         });
         return json;
     }

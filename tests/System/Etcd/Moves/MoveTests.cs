@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Etcd.Comparison;
+using RaftKv.Scenarios.Node;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd.Moves;
@@ -116,6 +118,32 @@ public sealed class MoveTests : IAsyncLifetime, IDisposable
         await store.ConnectAsync(await ToEtcdAsync(saved));
         var revision = long.Parse(before[0].Split(' ')[1], CultureInfo.InvariantCulture);
         Assert.Contains($"\"revision\":{revision + 1000},", await EtcdctlAsync("get", "k", "-w", "json"));
+    }
+
+    [EtcdFact]
+    public async Task Verify_tells_the_size_that_the_quota_will_count()
+    {
+        using var store = new GeneratedStore(seed: 4);
+        await store.ConnectAsync(StartEtcd());
+        await store.WriteAsync(100, compacts: true);
+        var file = Data + ".db";
+        await EtcdctlAsync("snapshot", "save", file);
+        await StopAsync();
+        _moves++;
+
+        var told = await RaftKvAsync(ExitCode.Good, ["snapshot", "verify", file, "--json"]);
+
+        await RaftKvAsync(ExitCode.Good, ["snapshot", "restore", file, .. EtcdFlags]);
+        using var member = new ProgramProcess(
+        [
+            "etcd", .. EtcdFlags, $"--listen-peer-urls=http://{Peer}", $"--listen-client-urls=http://{Endpoint}",
+            $"--advertise-client-urls=http://{Endpoint}",
+        ]);
+        await member.PrintsAsync("serves at");
+        var status = JsonNode.Parse(await EtcdctlAsync("endpoint", "status", "-w", "json"))![0]!["Status"]!;
+        Assert.Contains($"\"quotaBytes\":{status["dbSize"]},", told);
+        Assert.Contains($"quota     more than {status["dbSize"]} bytes", told);
+        Assert.Contains("memory    at least 300 MiB", told);
     }
 
     private static async Task<string> RaftKvAsync(int expected, string[] arguments)
