@@ -10,6 +10,8 @@ namespace RaftKv.Linearizability.Formats;
 /// </summary>
 internal static class KvHistoryLine
 {
+    private const string NeverReturned = "null stands for a call that never returned";
+
     private static readonly JsonSerializerOptions _readable = new()
     {
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
@@ -41,9 +43,11 @@ internal static class KvHistoryLine
                 : throw new FormatException("an operation without a return has no answer");
         }
 
-        var @return = Number(times[1], "t");
+        if (times[1].Whole is not { } @return || @return == long.MaxValue)
+            throw new FormatException(
+                $"'t' needs a whole number below {long.MaxValue} as the return, not {times[1]}; {NeverReturned}");
         if (@return < call)
-            throw new FormatException($"cannot return at {@return} after a call at {call}");
+            throw new FormatException($"cannot return at {@return} after a call at {call}; {NeverReturned}");
         if (hasResult && succeeded is null)
             throw new FormatException($"the answer to a {fields.Kind} needs 'r'");
         if (!isWrite && input.Kind != KvKind.CompareAndSwap && observed is null)
