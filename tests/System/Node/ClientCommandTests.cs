@@ -150,6 +150,17 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
     }
 
     [UnixFact]
+    public async Task A_lock_says_that_its_command_is_missing_and_is_held_all_the_same()
+    {
+        using var holder = Start("lock", "unset", "--json", "--");
+        await holder.PrintsAsync("token");
+
+        Assert.Single((await node.Clerk.ScanAsync("unset/")).Items);
+        Assert.Equal(0, await holder.EndAsync());
+        Assert.Contains("No command was given", holder.Output);
+    }
+
+    [UnixFact]
     public async Task A_program_gets_SIGTERM_and_keeps_the_lock_until_it_has_ended()
     {
         const string Job = """

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Threading.Channels;
 
 namespace RaftKv.Node.Commands;
@@ -35,6 +36,9 @@ internal static class LockCommand
         {
             var key = parsed.GetValue(name)!;
             var error = parsed.InvocationConfiguration.Error;
+            var words = parsed.GetValue(program) ?? [];
+            if (words is [] && parsed.Tokens[^1].Type == TokenType.DoubleDash)
+                await error.WriteLineAsync("No command was given after `--`, so the lock will be held until Ctrl+C.");
             var limit = parsed.GetValue(wait) is { } seconds ? TimeSpan.FromSeconds(seconds) : Timeout.InfiniteTimeSpan;
             var signals = Channel.CreateUnbounded<int>();
             // It is not disposed, because a signal can come at any time.
@@ -51,7 +55,6 @@ internal static class LockCommand
                 return ExitCode.Failed;
             }
 
-            var words = parsed.GetValue(program) ?? [];
             // The output belongs to the program, if there is one.
             JsonOutput.Print(
                 parsed, new() { ["lock"] = key, ["token"] = held.Token }, words is [] ? [$"{held.Token}"] : []);

@@ -25,6 +25,7 @@ internal static class ScanCommand
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var clerk = options.Connect(parsed);
+            await using var reader = new ReaderMonitor(parsed.InvocationConfiguration.Output, cancellationToken);
             var left = parsed.GetValue(limit);
             var range = new KvScan
             {
@@ -32,7 +33,7 @@ internal static class ScanCommand
                 From = parsed.GetValue(from) ?? "",
                 To = parsed.GetValue(to),
             };
-            while (left != 0)
+            while (left != 0 && !reader.HasGone)
             {
                 var page = await clerk.ScanAsync(range with { Limit = left ?? 0 }, cancellationToken);
                 foreach (var (key, value) in page.Items)

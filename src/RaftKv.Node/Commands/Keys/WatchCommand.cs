@@ -34,9 +34,10 @@ internal static class WatchCommand
             var range = parsed.GetValue(prefix) ? new KvScan { Prefix = name } : KvScan.Of(name);
             var left = parsed.GetValue(count);
             await using var clerk = options.Connect(parsed);
+            await using var reader = new ReaderMonitor(parsed.InvocationConfiguration.Output, cancellationToken);
             try
             {
-                await foreach (var change in clerk.WatchAsync(range, parsed.GetValue(from), cancellationToken))
+                await foreach (var change in clerk.WatchAsync(range, parsed.GetValue(from), reader.Token))
                 {
                     Print(change, parsed);
                     left--;
@@ -44,9 +45,9 @@ internal static class WatchCommand
                         break;
                 }
             }
-            catch (OperationCanceledException) when (cancellationToken.IsCancellationRequested)
+            catch (OperationCanceledException) when (reader.Token.IsCancellationRequested)
             {
-                // Ctrl+C is the normal end of a watch.
+                // A watch normally ends with Ctrl+C, or with its reader.
             }
 
             return ExitCode.Good;
