@@ -8,6 +8,7 @@ internal static class ClientCommand
     public static Command Create(ClientOptions options) => new("client", "Read and write keys; administer the cluster.")
     {
         options.Endpoints,
+        options.AddressFile,
         options.Data,
         options.CaFile,
         options.CertFile,

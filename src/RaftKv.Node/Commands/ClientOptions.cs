@@ -15,6 +15,9 @@ internal sealed class ClientOptions
     /// <summary>Port of the first node of a local cluster.</summary>
     public const int FirstPort = 7001;
 
+    // The file may be a pipe, which gives its content only once.
+    private IReadOnlyList<string>? _addressesInFile;
+
     /// <summary>The cluster id.</summary>
     public Option<string> Cluster { get; } = ClusterId();
 
@@ -27,6 +30,13 @@ internal sealed class ClientOptions
             ?? $"127.0.0.1:{FirstPort},127.0.0.1:{FirstPort + 1},127.0.0.1:{FirstPort + 2}",
         Recursive = true,
     };
+
+    /// <summary>A file with the addresses.</summary>
+    public Option<string?> AddressFile { get; } = Recursive(TextOption(
+        "--endpoints-file", "FILE", "Read the addresses from lines such as node0ip=127.0.0.1 and node0port=7001."));
+
+    /// <summary>Its short form. Only the demo has it, because other commands take <c>-f</c> as data.</summary>
+    public Option<string?> ShortAddressFile { get; } = TextOption("-f", "FILE", "Short for --endpoints-file.");
 
     /// <summary>The directory of a cluster on this machine, instead of addresses.</summary>
     public Option<string?> Data { get; } =
@@ -164,16 +174,17 @@ internal sealed class ClientOptions
         });
     }
 
-    /// <summary>The addresses from the command line, from the environment, or of the cluster in --data.</summary>
+    /// <summary>The addresses from the command line, the environment, a file, or the cluster in --data.</summary>
     /// <exception cref="UsageException">There is no address, or an address is malformed or listed twice.</exception>
     public IReadOnlyList<string> Addresses(ParseResult parsed)
     {
+        Option[] sources = [Data, Endpoints, AddressFile, ShortAddressFile];
+        if (Array.FindAll(sources, each => parsed.GetResult(each) is { Implicit: false }) is [var one, var other, ..])
+            throw new UsageException($"Give either {one.Name} or {other.Name}.");
         if (parsed.GetValue(Data) is { } directory)
-        {
-            return parsed.GetResult(Endpoints) is { Implicit: false }
-                ? throw new UsageException("Give either --data or --endpoints.")
-                : ClusterDirectory.Find(directory).Endpoints;
-        }
+            return ClusterDirectory.Find(directory).Endpoints;
+        if ((parsed.GetValue(AddressFile) ?? parsed.GetValue(ShortAddressFile)) is { } file)
+            return _addressesInFile ??= EndpointsFile.Read(file);
 
         var addresses = RaftKvClient.Options(parsed.GetValue(Endpoints)!).Endpoints;
         var origin = parsed.GetResult(Endpoints) is { Implicit: false } ? "--endpoints" : Variables.Endpoints;

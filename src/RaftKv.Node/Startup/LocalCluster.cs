@@ -23,6 +23,9 @@ internal sealed class LocalCluster(
     /// <summary>The nodes, ordered by id.</summary>
     public List<LaunchedNode> Nodes => [.. _nodes.Values.OrderBy(node => node.Id)];
 
+    /// <summary>The <see cref="EndpointsFile"/> that gets the nodes' addresses; null: none.</summary>
+    public string? EndpointsPath { get; init; }
+
     private TextWriter Output => screen ?? plainOutput;
 
     /// <summary>Runs the cluster until it is told to stop or all nodes have ended.</summary>
@@ -33,7 +36,11 @@ internal sealed class LocalCluster(
         int? nodes, int? firstPort, int? firstHttpPort, int? firstEtcdPort, int? shards, bool tls,
         CancellationToken cancellationToken)
     {
+        if (EndpointsPath is not null)
+            EndpointsFile.RequireReplaceable(EndpointsPath);
         var members = await directory.PrepareAsync(nodes, firstPort, firstHttpPort, firstEtcdPort, shards, tls);
+        if (EndpointsPath is not null)
+            EndpointsFile.Write(EndpointsPath, members.Select(Address));
         Output.WriteLine($"cluster {clusterId} in {directory.FullPath}");
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         foreach (var node in members)

@@ -25,7 +25,7 @@ internal static class DemoCommand
         };
         var command = new Command("demo", "Put and get numbers in a loop. Kill the leader while it runs.")
         {
-            count, clients, append, history,
+            count, clients, append, history, options.ShortAddressFile,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -35,6 +35,9 @@ internal static class DemoCommand
             // No one else writes this key, so a single client must read what it has put.
             var key = $"demo-{Environment.ProcessId}";
             var alone = parsed.GetValue(clients) == 1;
+            await using var reader = new ReaderMonitor(parsed.InvocationConfiguration.Output, cancellationToken);
+            // A history is of use even if nobody reads the output.
+            var stop = file is null ? reader.Token : cancellationToken;
             var some = new List<DemoClient>();
             try
             {
@@ -54,8 +57,7 @@ internal static class DemoCommand
 
                 // This time-out covers only the first response. After that, the demo waits for ever.
                 var patience = TimeSpan.FromSeconds(parsed.GetValue(options.Timeout));
-                return await RunAsync(
-                    some, parsed.GetValue(count) ?? long.MaxValue, patience, parsed, cancellationToken);
+                return await RunAsync(some, parsed.GetValue(count) ?? long.MaxValue, patience, parsed, stop);
             }
             finally
             {

@@ -12,6 +12,12 @@ internal static class ClusterCommand
     {
         var nodes = NumberOption.CreateOptional(
             "--nodes", "Number of nodes. Default: 3, or the existing cluster's size.", 1, ClusterDirectory.MaxNodes);
+        nodes.Aliases.Add("-n");
+        var endpointsFile = new Option<string?>("--endpoints-file", "-f")
+        {
+            Description = "Write the nodes' addresses to this file, for the clients' --endpoints-file.",
+            HelpName = "FILE",
+        };
         var data = new Option<string>("--data")
         {
             Description = "Directory of the cluster's data, and of each node's further options: DIR/nodeN/node.json.",
@@ -39,7 +45,7 @@ internal static class ClusterCommand
             "--shards", "Number of shards of a new store. Default: the store has no shards.", 1, ShardMap.MaxShards);
         var command = new Command("cluster", "Start a new or existing cluster on this machine; Ctrl+C stops it.")
         {
-            nodes, data, port, httpPort, etcdPort, shards, tls, options.Cluster,
+            nodes, data, port, httpPort, etcdPort, shards, tls, endpointsFile, options.Cluster,
             CreateControl("kill", "Kill a node of a running cluster, as 'kill -9' does.", data),
             CreateControl("restart", "Start a node of a running cluster again. If it runs, kill it first.", data),
         };
@@ -59,7 +65,10 @@ internal static class ClusterCommand
             await using var screen = ClusterScreen.IsPossible(output) ? new ClusterScreen(output) : null;
             using var cluster = new LocalCluster(
                 clusterId, new ClusterDirectory(clusterId, parsed.GetValue(data)!), TextWriter.Synchronized(output),
-                screen);
+                screen)
+            {
+                EndpointsPath = parsed.GetValue(endpointsFile),
+            };
             return await cluster.RunAsync(
                 count, first, firstHttp, firstEtcd, parsed.GetValue(shards), parsed.GetValue(tls), cancellationToken)
                 ? ExitCode.Good

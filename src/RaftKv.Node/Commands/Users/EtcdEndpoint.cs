@@ -17,7 +17,8 @@ internal static class EtcdEndpoint
         ClientOptions options, ParseResult parsed, CancellationToken cancellationToken)
     {
         var given = parsed.GetValue(options.Endpoints)!;
-        if (parsed.GetValue(options.Data) is null && given.Contains("://", StringComparison.Ordinal))
+        var hasOtherSource = (parsed.GetValue(options.Data) ?? parsed.GetValue(options.AddressFile)) is not null;
+        if (!hasOtherSource && given.Contains("://", StringComparison.Ordinal))
         {
             return UrlOf(given)
                 ?? throw new UsageException($"--endpoints: '{given}' is not one URL such as https://HOST:2379.");
