@@ -41,7 +41,9 @@ internal sealed class CallSender(
     {
         try
         {
-            return method.Encode(method.ArgumentsOf(request, replicated.CallerRules), replicated.RulesOf(version));
+            // The number of a new enum member may mean another member to the older code.
+            var rules = replicated.RulesOf(version).WithoutNewNames;
+            return method.Encode(method.ArgumentsOf(request, replicated.CallerRules), rules);
         }
         catch (Exception unfit) when (unfit is NotSupportedException or InvalidDataException)
         {

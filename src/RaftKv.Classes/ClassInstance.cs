@@ -34,6 +34,13 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public CallOutcome Run(KvRequest request, CallInput input = default)
     {
+        // Release 0.6.0 throws at an enum member that is newer than the version. What callers were told must stay.
+        if (input.LoggedResult == ClassMethod.HashOfUnstorable)
+        {
+            var asLogged = new ClassInstance(replicated, rules.WithoutNewNames, value, timers);
+            return asLogged.Run(request, input with { LoggedResult = null });
+        }
+
         // A new cluster answers queries before its first version begins.
         if (!request.IsReadOnly)
             replicated.RequireKnown(rules.Number);

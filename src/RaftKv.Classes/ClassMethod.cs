@@ -45,6 +45,10 @@ internal sealed class ClassMethod
             throw new NotSupportedException($"{this} is generic, or has a parameter with ref, in or out");
     }
 
+    /// <summary>The hash of the result of a command whose result or timer could not be stored.</summary>
+    public static ulong HashOfUnstorable { get; } =
+        KvResultCodec.Digest(Result([FailureMark, .. "NotSupportedException"u8]));
+
     public MethodInfo Info { get; }
 
     /// <summary>The stored name.</summary>

@@ -14,7 +14,7 @@ internal sealed class ClassRules
     // Null if this code reads no other calls than the version's own code does.
     private readonly Dictionary<string, Dictionary<string, string>>? _schemaForAdmission;
 
-    public ClassRules(ReplicatedClass replicated, HostedVersion version)
+    public ClassRules(ReplicatedClass replicated, HostedVersion version, bool refusesNewNames = false)
     {
         _class = replicated;
         Version = version;
@@ -28,10 +28,13 @@ internal sealed class ClassRules
         _schemaForAdmission = differs && !replicated.HasOwnSerializer ? schema : null;
         // The schema of a class with its own serializer has only commands.
         var hasField = replicated.HasOwnSerializer ? null : has;
-        State = Create(StoredUse.State, hasField);
-        Arguments = Create(StoredUse.Argument, hasField);
-        Results = Create(StoredUse.Result, hasField);
-        Answers = Create(StoredUse.Result, null);
+        State = Create(StoredUse.State);
+        Arguments = Create(StoredUse.Argument);
+        Results = Create(StoredUse.Result);
+        Answers = replicated.SerializerFor(new StoredFormat(Number, StoredUse.Result) { InForce = _members });
+
+        ClassSerializer Create(StoredUse use) =>
+            replicated.SerializerFor(new StoredFormat(Number, use, hasField) { RefusesNewNames = refusesNewNames });
     }
 
     public HostedVersion Version { get; }
@@ -47,6 +50,9 @@ internal sealed class ClassRules
 
     /// <summary>Encodes the results of queries, with all fields of this code. Clients decode results with it.</summary>
     public ClassSerializer Answers { get; }
+
+    /// <summary>The same rules with <see cref="StoredFormat.RefusesNewNames"/>.</summary>
+    public ClassRules WithoutNewNames => field ??= new ClassRules(_class, Version, refusesNewNames: true);
 
     /// <summary>Whether this code still has every field of the version.</summary>
     public bool HasAllFields => _hasAllFields.Value;
@@ -83,7 +89,4 @@ internal sealed class ClassRules
 
     public bool HasArgument(ClassMethod method, int position) => method.IsQuery || Version == _class.Newest
         || Version == _class.WithCases || _members.Has(_class.Type, ClassSchema.ArgumentName(method, position));
-
-    private ClassSerializer Create(StoredUse use, Func<Type, string, bool?>? has) =>
-        _class.SerializerFor(new StoredFormat(Number, use, has));
 }

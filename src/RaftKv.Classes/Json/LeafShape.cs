@@ -62,18 +62,20 @@ internal class LeafShape(Type type) : Shape(type)
 
 /// <summary>
 /// An enum. With a version, it is stored by its name, or by the names of its single flags. A value without a name is
-/// stored as its number.
+/// stored as its number. So is one whose name is newer than the version, because that version's code has none for it.
 /// </summary>
 internal sealed class EnumShape : LeafShape
 {
     private const string Separator = ", ";
 
     private readonly bool _hasFlags;
+    private readonly HashSet<string> _removed;
 
     public EnumShape(Type type)
         : base(type)
     {
         _hasFlags = type.IsDefined(typeof(FlagsAttribute));
+        _removed = StoredNames.RemovedFrom(type);
         foreach (var member in type.GetFields(BindingFlags.Static | BindingFlags.Public))
         {
             if (!Members.TryAdd(StoredNames.Of(member), BitsOf(member.GetValue(null)!)))
@@ -135,16 +137,23 @@ internal sealed class EnumShape : LeafShape
                 return bits == 0 ? null : string.Join(Separator, flags.Select(flag => flag.Key));
         }
 
-        string? tooNew = null;
+        string? refused = null;
         foreach (var (name, value) in Members)
         {
             if (value != bits)
                 continue;
+            var isRemoved = _removed.Contains(name);
+            // Each unset field holds 0, and the clients of the version in force know no newer name for it.
+            if (bits == 0 && !isRemoved && format.InForce?.Has(Type, name) == false)
+                continue;
             if (format.Has(Type, name))
                 return name;
-            tooNew = name;
+            if (isRemoved || format.RefusesNewNames)
+                refused = name;
         }
 
-        return tooNew is null ? null : throw new NotSupportedException(format.Lacks(Type, $"member {tooNew}").Message);
+        if (refused is not null)
+            throw new NotSupportedException(format.Lacks(Type, $"member {refused}").Message);
+        return null;
     }
 }

@@ -43,6 +43,12 @@ internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string
 
     public StoredUse Use => use;
 
+    /// <summary>Whether an enum member that is newer than the version is refused, and not stored as a number.</summary>
+    public bool RefusesNewNames { get; init; }
+
+    /// <summary>The members of the version in force, if this is the format of its queries' results.</summary>
+    public StoredFormat? InForce { get; init; }
+
     /// <summary>Whether a failure comes from <see cref="NotInSchema"/>.</summary>
     public static bool IsNotInSchema(Exception failure) => failure.Data.Contains(NotInSchemaKey);
 

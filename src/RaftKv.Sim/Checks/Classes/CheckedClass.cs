@@ -50,7 +50,8 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
         {
             var before = State;
             PendingTimer[]? timers = request.Key == LeaderCalls.Timers.Key ? [.. instance.Timers.All] : null;
-            (var outcome, State) = checks.Run(instance, before, request, input with { IsReplay = false });
+            var asAtFirst = input with { IsReplay = false, LoggedResult = null };
+            (var outcome, State) = checks.Run(instance, before, request, asAtFirst);
             if (timers is not null)
                 checks.ReportTimers(TimerCheck.ProblemOfRun(timers, outcome, [.. instance.Timers.All], input.TimeMs));
             if (!request.IsReadOnly && before.Version.Number > 0)

@@ -41,6 +41,8 @@ internal sealed class ClassServer : IDisposable
         Leader = new ClassLeader(
             options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, platform, log);
         State.ReplayEnd = replica.Raft.LastIndex;
+        if (_class.Newest.Number > State.Version.Number)
+            State.Logged = ReadResults(replica.Raft);
         var worker = State.Object.Worker;
         worker.RunOnWorker = serving.RunOnWorker;
         worker.Failed += replica.Fail;
@@ -131,6 +133,14 @@ internal sealed class ClassServer : IDisposable
     {
         Leader.Dispose();
         _queries.Dispose();
+    }
+
+    private static LoggedResults ReadResults(Raft raft)
+    {
+        var results = new LoggedResults();
+        for (var index = raft.Snapshot.Index.Next; index <= raft.LastIndex; index = index.Next)
+            results.Add(raft.Log[index]);
+        return results;
     }
 
     private ClassReport Report() => new(

@@ -12,11 +12,7 @@ namespace RaftKv.Server;
 /// <param name="warn">Is told of gaps and damage.</param>
 internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<string> warn)
 {
-    // The hashes of the results that leaders have logged, by the numbers of their commands.
-    private readonly Dictionary<long, ulong> _loggedResults = [];
-
-    // The last command that a leader has applied according to its stamp. So it is committed.
-    private long _confirmed;
+    private LoggedResults _logged = new();
 
     // Null until the entries that are read have a snapshot before them.
     private KvStateMachine? _store;
@@ -97,8 +93,7 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
             if (!next.FollowsGap)
                 continue;
             _store = null;
-            _confirmed = 0;
-            _loggedResults.Clear();
+            _logged = new LoggedResults();
             NoteStamps(next);
         }
 
@@ -108,25 +103,8 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
 
     private void NoteStamps(EntryRun run)
     {
-        foreach (var stamp in run.Entries.Select(StampOf).OfType<ClassStamp>())
-        {
-            _confirmed = Math.Max(_confirmed, stamp.FirstCall + stamp.Results.Count - 1);
-            foreach (var (position, hash) in stamp.Results.Index())
-                _loggedResults.TryAdd(stamp.FirstCall + position, hash);
-        }
-    }
-
-    private static ClassStamp? StampOf(LogEntry entry)
-    {
-        try
-        {
-            return entry.Kind == EntryKind.Command ? KvCommandCodec.Check(entry.Data).Parts.Class : null;
-        }
-        catch (InvalidDataException)
-        {
-            // The replay reports the entry when it comes to it.
-            return null;
-        }
+        foreach (var entry in run.Entries)
+            _logged.Add(entry);
     }
 
     /// <returns>The index of the snapshot; zero if none is before the command.</returns>
@@ -184,6 +162,7 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
 
         _applied = index;
         State = _store.State.Class;
+        State.Logged = _logged;
         State.Ran = (_, outcome) => _outcome = outcome;
         var followsFailure = _hasFailedSinceStep;
         _hasFailedSinceStep = false;
@@ -222,15 +201,15 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
 
         var step = new ClassStep(entry.Index, State.Commands, State.TimeMs, State.Version, command.Request);
         if (State.Version != version)
-            return step with { IsCommitted = isCommitted || step.Number < _confirmed };
+            return step with { IsCommitted = isCommitted || step.Number < _logged.LastConfirmed };
         if (_outcome is not { } outcome)
             return null;
-        var isLogged = _loggedResults.Remove(step.Number, out var logged);
+        var logged = _logged.Take(step.Number);
         return step with
         {
             Outcome = outcome,
-            IsCommitted = isCommitted || step.Number <= _confirmed,
-            Differs = isLogged && logged != KvResultCodec.Digest(outcome.Result),
+            IsCommitted = isCommitted || step.Number <= _logged.LastConfirmed,
+            Differs = logged is not null && logged != KvResultCodec.Digest(outcome.Result),
         };
     }
 
