@@ -108,6 +108,23 @@ internal sealed class ClassSchema
         }
     }
 
+    /// <summary>Names a member that calls of a version need, and that this code has deleted.</summary>
+    public string? FindDeleted(HostedVersion version)
+    {
+        foreach (var (name, stored) in Parse(version.Schema))
+        {
+            if (!_types.TryGetValue(name, out var now))
+                continue;
+            foreach (var (member, description) in stored.Where(one => one.Key != StoredFormat.Identity))
+            {
+                if (!now.Members.ContainsKey(member) && IsInCalls(now.Type, member, description))
+                    return $"{Shape.NameOf(now.Type)}.{member}";
+            }
+        }
+
+        return null;
+    }
+
     /// <summary>Checks that this code can run a version.</summary>
     /// <param name="version">The version.</param>
     /// <param name="own">The version of this code.</param>
@@ -170,13 +187,14 @@ internal sealed class ClassSchema
                 + $"Otherwise give {Shape.NameOf(type)} [Removed(\"{name}\")]");
         if (versionsAhead == 0)
             throw new InvalidDataException($"{place} is gone, so raise the version");
-        var isInCalls = IsCase(description)
-            ? hasRanges && _visited.Contains((type, StoredUse.Argument))
-            : name != member || _visited.Contains((type, StoredUse.Result));
-        if (versionsAhead == 1 && isInCalls)
+        if (versionsAhead == 1 && IsInCalls(type, member, description) && (hasRanges || !IsCase(description)))
             throw new InvalidDataException($"calls of that version need {place}. Keep it beside [Removed] in this "
                 + "version, and delete it in the next");
     }
+
+    private bool IsInCalls(Type type, string member, string description) => IsCase(description)
+        ? _visited.Contains((type, StoredUse.Argument))
+        : member.EndsWith(')') || _visited.Contains((type, StoredUse.Result));
 
     private void RequireAddable(Type type, string member, Members stored, int versionsAhead)
     {

@@ -24,6 +24,53 @@ public sealed class RemovedMemberTests
     });
 
     [Fact]
+    public void Code_that_skips_the_removing_version_stops_and_can_go_back() => ClassLab.Run<Offering>(async lab =>
+    {
+        lab.Cluster.ExpectsFault = true;
+        await lab.DeployAsync<Deleting>();
+        await lab.Cluster.StopAsync(1);
+        await lab.Cluster.StartAsync(1);
+        Assert.Contains("Run version 2 on all servers first", Assert.Single(lab.Faults), StringComparison.Ordinal);
+        await lab.RestAsync();
+        Assert.True(lab.Server(1).Replica.IsStopped);
+        Assert.Equal(1, lab.Logged("need Plan.Team, which this code has deleted. Run version 2"));
+        await lab.Client<Offering>().CallAsync(w => w.Choose(Offering.Plan.Free));
+        await lab.DeployAsync<Retiring>(1, 2, 3);
+        Assert.Equal([2, 2, 2], lab.Versions);
+    });
+
+    [Fact]
+    public void Such_code_serves_while_the_cluster_needs_it() => ClassLab.Run<Offering>(async lab =>
+    {
+        await lab.Cluster.StopAsync(2);
+        await lab.DeployAsync<Deleting>(1);
+        await lab.Client<Offering>().CallAsync(w => w.Choose(Offering.Plan.Free));
+        await lab.Cluster.StartAsync(2);
+        await lab.RestAsync();
+        Assert.Empty(lab.Faults);
+        Assert.Equal(2, lab.Logged("still accepts Plan.Team"));
+        await lab.DeployAsync<Deleting>(3);
+        Assert.Equal([3, 3, 3], lab.Versions);
+    });
+
+    [Fact]
+    public void Such_code_lets_the_removing_version_of_the_others_begin() => ClassLab.Run<Offering>(async lab =>
+    {
+        await lab.DeployAsync<Retiring>(1, 2);
+        await lab.DeployAsync<Deleting>(3);
+        Assert.Equal([2, 2, 2], lab.Versions);
+        Assert.Empty(lab.Faults);
+    });
+
+    [Fact]
+    public void Code_that_skips_the_removal_of_a_command_stops_too() => ClassLab.Run<Offering>(async lab =>
+    {
+        lab.Cluster.ExpectsFault = true;
+        await lab.DeployAsync<Closed>(1);
+        Assert.Equal(1, lab.Logged("need Closed.Choose(), which this code has deleted. Run the version from 2 to 3"));
+    });
+
+    [Fact]
     public void A_version_waits_for_the_clean_up_and_does_not_search_again_meanwhile() => ClassLab.Run<Offering>(
         async lab =>
         {
@@ -181,4 +228,7 @@ public sealed class RemovedMemberTests
 
     [ClassVersion(3)]
     private sealed class Deleting : Hasty;
+
+    [ClassVersion(4), Removed("Choose", "_plan")]
+    private sealed class Closed;
 }

@@ -22,6 +22,8 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
 
     public IEnumerable<string> WarningsOf(HostedVersion version) => release.WarningsOf(version);
 
+    public string? WhyTooNew(HostedVersion version) => release.WhyTooNew(version);
+
     public bool FreesMemory(KvRequest call) => release.FreesMemory(call);
 
     public IHostedInstance Create(HostedVersion version)

@@ -17,9 +17,6 @@ internal sealed class ClassMembers(
     /// <summary>For how many election time-outs the clock of a silent member still counts.</summary>
     private const int TimeoutsOfClock = 30;
 
-    private static readonly KvCommand _question =
-        new(ClassReport.Question, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
-
     private readonly List<Peer> _peers = [];
 
     /// <summary>Raised when a member has answered.</summary>
@@ -151,9 +148,8 @@ internal sealed class ClassMembers(
             return;
         }
 
-        var answer = await peer.Channel.CallAsync(_question, raft.Options.MemberCallTimeout, CancellationToken.None);
+        peer.Report = await ClassReport.AskAsync(peer.Channel, raft.Options.MemberCallTimeout);
         peer.WasAsked = true;
-        peer.Report = ClassReport.In(answer.Reply);
         if (peer.Report is null)
             return;
         peer.AnsweredAt = time.GetTimestamp();
@@ -182,6 +178,17 @@ internal sealed record ClassReport(int InForce, HostedVersion Newer, string Diff
 {
     /// <summary>The request for a report. A server whose class has no version rejects it, as 0.3.0 does.</summary>
     public static KvRequest Question { get; } = new(KvOperation.Query, "$report");
+
+    /// <summary>The version of its code.</summary>
+    public int Code => Math.Max(InForce, Newer.Number);
+
+    /// <returns><see langword="null"/> if the member does not answer in time.</returns>
+    public static async Task<ClassReport?> AskAsync(RpcChannel member, TimeSpan timeout)
+    {
+        var question = new KvCommand(Question, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
+        var answer = await member.CallAsync(question, timeout, CancellationToken.None);
+        return In(answer.Reply);
+    }
 
     /// <returns><see langword="null"/> if the member has not answered.</returns>
     public static ClassReport? In(KvReply? reply)

@@ -20,6 +20,7 @@ internal sealed class ClassServer : IDisposable
     private readonly IHostedClass _class;
     private readonly ClassQueries _queries;
     private readonly ObsoleteEntries _obsolete;
+    private readonly SkippedVersionGuard _skipped;
 
     public ClassServer(
         KvOptions options, Replica<KvResult> replica, KvStateMachine machine, NodePlatform platform, ReadGate reads,
@@ -36,6 +37,7 @@ internal sealed class ClassServer : IDisposable
         var surveys = new SurveyPlan(machine, memory, _time, serving.CompareEvery);
         _queries = new ClassQueries(replica, machine, reads, referral, settings, _time, serving.Pause);
         _obsolete = new ObsoleteEntries(replica, serving.AcceptsReplay);
+        _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
         Clocks = new ClockMonitor(members, _time, replica.Raft.Options.ElectionTimeout, log);
         Health = new ClassHealth(options, replica, machine, memory, members, _time, log);
         Leader = new ClassLeader(
@@ -73,9 +75,11 @@ internal sealed class ClassServer : IDisposable
 
     /// <summary>
     /// Whether snapshots should wait. If the state differs from a leader's, the right code can still repair it with
-    /// the log. And a snapshot without a version must not have fields that other members do not know.
+    /// the log. A snapshot without a version must not have fields that other members do not know. And a server that
+    /// stops because its code is too new must be able to go back.
     /// </summary>
-    public bool KeepsLog => State.Comparison.Difference is not null || IsAheadOfUnversionedState;
+    public bool KeepsLog =>
+        State.Comparison.Difference is not null || IsAheadOfUnversionedState || _skipped.Undecided is not null;
 
     /// <summary>
     /// Whether this code may have more fields than a state without a version. Version 1 adds none. A member with later
@@ -92,7 +96,8 @@ internal sealed class ClassServer : IDisposable
         Leader.CheckNow();
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
-        nodeHealth.Add(ClassHealth.Check, () => Health.Fault);
+        _skipped.Check();
+        nodeHealth.Add(ClassHealth.Check, () => Health.Fault ?? _skipped.Undecided);
     }
 
     /// <summary>Answers a query of a client, or the leader's request for a report.</summary>
@@ -154,6 +159,7 @@ internal sealed class ClassServer : IDisposable
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
         _obsolete.OnApplied(index, command.Request);
+        _skipped.Check();
         Leader.OnApplied(command);
         Health.OnApplied(index);
         if (LeaderCalls.MayChangeState(command.Request))
@@ -167,6 +173,7 @@ internal sealed class ClassServer : IDisposable
         _machine.State.Memory.Measure();
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
+        _skipped.Check();
         ((IReplicaLoop)_replica).ScheduleTurn();
     }
 }
