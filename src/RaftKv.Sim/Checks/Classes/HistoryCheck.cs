@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Sim.Checks;
@@ -17,13 +18,23 @@ internal sealed class HistoryCheck(long maxBytes, Func<bool> isDiskLimited, Acti
 
     /// <summary>The number of commands in each snapshot that the server has got from a leader.</summary>
     private readonly List<long> _installed = [];
+    private LogIndex _lastApplied;
     private bool _hasFailed;
     private bool _hasFailedToDelete;
 
     /// <summary>Notes the commands that a server runs itself. It lacks those that it gets with a snapshot.</summary>
-    public void Observe(KvStateMachine store)
+    /// <param name="store">The store of a server that has just started.</param>
+    /// <param name="snapshot">The snapshot with which it has started.</param>
+    public void Observe(KvStateMachine store, LogIndex snapshot)
     {
-        store.Applied += (_, _, _) => _commands.Add(store.State.Class.Commands);
+        // A repair deletes the damaged log, and leaves the snapshot of another member.
+        if (snapshot > _lastApplied)
+            _commands.Clear();
+        store.Applied += (index, _, _) =>
+        {
+            _lastApplied = LogIndex.Max(_lastApplied, index);
+            _commands.Add(store.State.Class.Commands);
+        };
         store.Restored += () => _installed.Add(store.State.Class.Commands);
     }
 

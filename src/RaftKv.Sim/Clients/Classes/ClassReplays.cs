@@ -44,7 +44,7 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
         if (MaxBytes == 0)
             return;
         cluster.ServerStarted += (host, server, _, _) =>
-            FolderOf(cluster.Machines[host]).Check!.Observe(server.StateMachine);
+            FolderOf(cluster.Machines[host]).Check!.Observe(server.StateMachine, server.Replica.Raft.Snapshot.Index);
     }
 
     protected override void Strike()

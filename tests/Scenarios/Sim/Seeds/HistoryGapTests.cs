@@ -1,0 +1,34 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Checks;
+using Xunit;
+
+namespace RaftKv.Scenarios.Sim.Seeds;
+
+/// <summary>A repair deletes the damaged log of a server, so its kept history may lack those commands.</summary>
+public sealed class HistoryGapTests
+{
+    [Theory]
+    [InlineData(3, 1)]
+    [InlineData(9, 0)]
+    public void Only_a_start_with_the_snapshot_of_another_member_excuses_a_gap(int snapshot, int alarms)
+    {
+        List<string> problems = [];
+        var check = new HistoryCheck(long.MaxValue, () => false, problems.Add);
+        var store = new KvStateMachine(new KvOptions { Class = new OpaqueClass() });
+        check.Observe(store, LogIndex.Zero);
+        var parts = new CommandParts { Class = new ClassStamp(1, new(1), 1, []) };
+        KvRequest[] calls =
+        [
+            LeaderCalls.Upgrade with { Value = new HostedVersion(1, "").Encode() },
+            .. Enumerable.Repeat(LeaderCalls.Timers, 3),
+        ];
+        foreach (var (position, call) in calls.Index())
+            store.Apply(new LogIndex(position + 1), new KvCommand(call, default, new(1), new(1)) { Parts = parts });
+
+        check.Observe(new KvStateMachine(new KvOptions()), new LogIndex(snapshot));
+        check.Replayed([1, 3]);
+
+        Assert.Equal(alarms, problems.Count);
+    }
+}
