@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using RaftKv.Classes.Json;
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 
 namespace RaftKv.Classes;
 
@@ -32,6 +33,8 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public PendingTimer? NextTimer => timers.Next;
 
+    public string? TimerObstacle => _lostTimer is var (number, reason) && timers.Has(number) ? reason : null;
+
     public CallOutcome Run(KvRequest request, CallInput input = default)
     {
         // Release 0.6.0 throws at an enum member that is newer than the version. What callers were told must stay.
@@ -52,26 +55,34 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public byte[] Save() => rules.Number > 0 ? timers.PutBefore(Serialize()) : Serialize();
 
-    public StateSurvey Survey(HostedVersion? blocked = null)
+    public StateSnapshot TakeSnapshot() => HeapGuard.Run(replicated.Heap, guard =>
+    {
+        var bytes = Save();
+        return new StateSnapshot(bytes, guard.LoadedBytes, guard.LargestField);
+    });
+
+    public StateSurvey Survey(HostedVersion? blocked = null) => HeapGuard.Run(replicated.Heap, guard =>
     {
         var removed = blocked is null ? null : new RemovedCases(replicated.RulesOf(blocked).State.Format!);
         var (bytes, heapBytes, fields) = SurveyValue(removed);
-        var lostTimer = blocked is not null && _lostTimer is var (number, reason) && timers.Has(number) ? reason : null;
         var ofTimers = timers.PutBefore([]);
         return new StateSurvey(
             bytes + ofTimers.Length, heapBytes + ofTimers.Length + ((long)ClassTimers.HeapBytesOfOne * timers.Count),
             [new FieldHash("the timers", XxHash3.HashToUInt64(ofTimers)), .. fields])
         {
-            Obstacle = ObstacleOf(removed?.Found) ?? lostTimer,
+            Obstacle = ObstacleOf(removed?.Found),
+            LargestField = guard.LargestField,
         };
-    }
+    });
+
+    public bool ReloadsFor(HostedVersion version) => ChangeTo(version).ChangesFields;
 
     /// <summary>
     /// Passes the state through a snapshot of the old version, if fields come or go. So new fields begin with their
     /// initial values on every server, whatever the new code has written to them before.
     /// </summary>
     /// <exception cref="IOException">This code cannot convert the arguments of a timer.</exception>
-    public ClassInstance Upgrade(HostedVersion version, bool convertsTimers)
+    public ClassInstance Upgrade(HostedVersion version, bool convertsTimers, Action<byte[]>? reloaded = null)
     {
         var change = ChangeTo(version);
         if (convertsTimers)
@@ -80,7 +91,10 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
             return new ClassInstance(replicated, replicated.RulesOf(version).RequireFit(), value, timers);
         try
         {
-            return replicated.Load(Save(), version);
+            var state = Save();
+            var upgraded = replicated.Load(state, version);
+            reloaded?.Invoke(state);
+            return upgraded;
         }
         catch (Exception unstorable) when (unstorable is NotSupportedException or InvalidDataException)
         {
@@ -97,24 +111,44 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         if (change.RemovesCases && ObstacleOf(FindRemovedCase(newer)) is { } held)
             return held;
         _timerCalls.Convert(timers, newer, change, out _lostTimer);
-        return _lostTimer?.Reason;
+        return _lostTimer?.Reason ?? (change.ChangesFields ? WhyTooLargeToReload(version) : null);
     }
 
     /// <summary>Refuses newer code that would stop when one of the pending timers is due.</summary>
     /// <exception cref="InvalidDataException">The message names the timer.</exception>
     public ClassInstance RequireReadableTimers()
     {
-        if (rules.Number < replicated.Newest.Number)
-            _timerCalls.RequireReadable(timers);
+        foreach (var timer in rules.Number < replicated.Newest.Number ? timers.All : [])
+            _timerCalls.RequireReadable(timer);
         return this;
     }
 
-    IHostedInstance IHostedInstance.Upgrade(HostedVersion version, bool convertsTimers) =>
-        Upgrade(version, convertsTimers);
+    IHostedInstance IHostedInstance.Upgrade(HostedVersion version, bool convertsTimers, Action<byte[]>? reloaded) =>
+        Upgrade(version, convertsTimers, reloaded);
 
     private static string? ObstacleOf(string? held) => held is null ? null : $"{held}, which that version removes";
 
     private VersionChange ChangeTo(HostedVersion version) => new(replicated.Schema!, rules.Version, version);
+
+    /// <summary>Once a version is in the log, a server that lacks the memory for it can only stop.</summary>
+    private string? WhyTooLargeToReload(HostedVersion version)
+    {
+        try
+        {
+            if (Survey().MemoryBytes > new MemoryPolicy(replicated.Heap.LimitBytes).SmallStoreBytes)
+                replicated.Check(TakeSnapshot(), version);
+            return null;
+        }
+        catch (InsufficientMemoryException tooLarge)
+        {
+            return tooLarge.Message;
+        }
+        catch (Exception unstorable) when (unstorable is NotSupportedException or InvalidDataException)
+        {
+            // Such a state is not reloaded.
+            return null;
+        }
+    }
 
     private string? FindRemovedCase(ClassRules newer)
     {

@@ -46,18 +46,15 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
             (new EndedTimer(timer, HasRun: false, $"is dropped, because {reason}"), null);
     }
 
-    /// <summary>Checks that this code can read each timer that the version can hold.</summary>
+    /// <summary>Checks that this code can read a timer, if the version can hold it.</summary>
     /// <exception cref="InvalidDataException">It cannot; the message names the timer.</exception>
-    public void RequireReadable(ClassTimers timers)
+    public void RequireReadable(PendingTimer timer)
     {
-        foreach (var timer in timers.All)
+        if (FailureToRead(timer) is { } failure && !StoredFormat.IsNotInSchema(failure))
         {
-            if (FailureToRead(timer) is { } failure && !StoredFormat.IsNotInSchema(failure))
-            {
-                throw new InvalidDataException(
-                    $"{Describe(timer, MethodOf(timer)!)} cannot be read: {failure.Message}. Run the former program "
-                    + "until the timer has run or is canceled");
-            }
+            throw new InvalidDataException(
+                $"{Describe(timer, MethodOf(timer)!)} cannot be read: {failure.Message}. Run the former program "
+                + "until the timer has run or is canceled");
         }
     }
 

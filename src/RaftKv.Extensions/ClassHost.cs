@@ -149,6 +149,7 @@ internal sealed partial class ClassHost(
         var serving = new ClassServing
         {
             RunOnWorker = _threads.RunAsync,
+            KeepsShadow = options.KeepShadow,
             AcceptsReplay = options.Start == ClassStart.AcceptReplay,
         };
         var served = server with { KeyValue = server.KeyValue with { ClassServing = serving } };

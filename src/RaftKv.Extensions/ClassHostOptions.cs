@@ -75,6 +75,9 @@ internal sealed class ClassHostOptions
     /// <summary>The most MiB of old segments and snapshots in the folder of the history; 0: none are kept.</summary>
     public int KeepHistoryMegabytes { get; set; }
 
+    /// <summary>Whether snapshots and comparisons use a second instance, so that calls do not wait for them.</summary>
+    public bool KeepShadow { get; set; }
+
     /// <summary>Reads the options from a section.</summary>
     /// <exception cref="InvalidOperationException">An option is unknown, or has another type.</exception>
     public static ClassHostOptions Read(IConfiguration section)
@@ -113,6 +116,8 @@ internal sealed class ClassHostOptions
         if (KeepHistoryMegabytes is not (0 or >= LeastHistoryMegabytes))
             throw new ArgumentException(
                 $"KeepHistoryMegabytes is {KeepHistoryMegabytes}; it must be 0, or at least {LeastHistoryMegabytes}.");
+        if (KeepShadow && hosted.Newest.Number == 0)
+            throw new ArgumentException($"KeepShadow needs a version. Give {hosted.Name} [ClassVersion(1)].");
         Tls()?.Validate();
         if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListenAddress ?? address).IsLoopback)
             throw new ArgumentException(

@@ -85,7 +85,9 @@ internal class CollectionShape : Shape
     public string Kind { get; }
 
     /// <summary>The type that the comparer gets.</summary>
-    public Type KeyType => ItemTypes[Kind == nameof(PriorityQueue<,>) ? 1 : 0];
+    public Type KeyType => ItemTypes[KeyPosition];
+
+    public int KeyPosition => Kind == nameof(PriorityQueue<,>) ? 1 : 0;
 
     /// <summary>Whether only a class with a version can store the declared type.</summary>
     public bool NeedsVersion => this is ImmutableShape || Kind == nameof(PriorityQueue<,>)

@@ -34,19 +34,31 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
     /// <summary>The nesting of an argument. The rest is for the place in the state that keeps it.</summary>
     private const int ArgumentDepth = 200;
 
+    /// <summary>The bytes between two reports to the <see cref="HeapGuard"/>.</summary>
+    private const int ReportBytes = 16 * 1024;
+
+    /// <summary>Keys of this length may fill the heap while they are sorted, before any is written.</summary>
+    private const int LongKeyBytes = 1024;
+
     private static readonly JsonWriterOptions _options = new() { Encoder = LeafShape.Options.Encoder };
 
     private readonly Utf8JsonWriter _json = new(sink, _options);
     private readonly Dictionary<object, long> _references = new(ReferenceEqualityComparer.Instance);
     private readonly List<string> _path = [];
     private readonly Queue<(object Value, Shape Shape)> _deferred = [];
+    private readonly HeapGuard? _guard = HeapGuard.Current;
     private List<FieldHash>? _hashes;
+    private RepeatedValues? _repeated;
     private RemovedCases? _removed;
     private bool _isSearch;
     private int _count;
     private long _heapBytes;
+    private long _textBytes;
+    private long _reported;
 
     private long Position => sink.Length + _json.BytesPending;
+
+    private string Field => string.Join('.', _path.Take(10));
 
     /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
     public static byte[] Encode(object? value, Type type, StoredFormat format, bool isSortKey = false)
@@ -54,6 +66,8 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         var sink = new JsonSink();
         using var writer = new GraphWriter(sink, format, isSortKey);
         writer.WriteAll(value, type);
+        if (!isSortKey)
+            writer._guard?.LoadedBytes += writer._heapBytes;
         return sink.ToArray();
     }
 
@@ -75,6 +89,14 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         var sink = new JsonSink(new XxHash3());
         using var writer = new GraphWriter(sink, format) { _removed = removed, _isSearch = true };
         writer.WriteAll(value, type);
+    }
+
+    /// <summary>Finds the values of a state that are written more than once.</summary>
+    public static RepeatedValues FindRepeated(object value, Type type, StoredFormat format)
+    {
+        using var writer = new GraphWriter(new JsonSink(new XxHash3()), format) { _repeated = new() };
+        writer.WriteAll(value, type);
+        return writer._repeated;
     }
 
     /// <summary>A value as text, for messages and comparisons.</summary>
@@ -134,6 +156,7 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
 
         var shape = Shape.Of(type);
         _removed?.Visit(value, shape, format, _path);
+        var start = Position;
         switch (shape)
         {
             case LeafShape when value is byte[] { Length: > 0 } array && format.IsExact:
@@ -141,6 +164,7 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
                 break;
             case LeafShape leaf:
                 _heapBytes += value is string text ? Shape.HeaderBytes + (sizeof(char) * text.Length) : 0;
+                _textBytes += sizeof(char) * (long)((value as string)?.Length ?? 0);
                 leaf.Write(_json, value, format);
                 break;
             case ImmutableShape immutable when immutable.IsDefault(value):
@@ -153,6 +177,25 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
                 WriteObject(value, declared);
                 break;
         }
+
+        _repeated?.Wrote(value, shape, start, Position, Field);
+        if (_guard is not null)
+            ReportTo(_guard);
+    }
+
+    private void ReportTo(HeapGuard guard)
+    {
+        guard.Step();
+        if (isSortKey || Position - _reported < ReportBytes)
+            return;
+        guard.Wrote(Field, Position - _reported);
+        _reported = Position;
+        // Records that share records can double the length with each level.
+        if (Position > Array.MaxLength)
+            throw new InsufficientMemoryException();
+        // The chunks become one array, from which a reader then creates each string.
+        if (sink.KeepsBytes)
+            guard.RequireHeapOf(Position + Math.Max(Position, _textBytes));
     }
 
     private void WriteBytes(byte[] array)
@@ -281,8 +324,15 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         return items.OrderBy(item => SortKeyOf(item.Key, type), StringComparer.Ordinal);
     }
 
-    private string SortKeyOf(object? key, Type type) =>
-        key as string ?? Encoding.UTF8.GetString(Encode(key, type, format, isSortKey: true));
+    private string SortKeyOf(object? key, Type type)
+    {
+        if (key is string text)
+            return text;
+        var bytes = Encode(key, type, format, isSortKey: true);
+        if (bytes.Length >= LongKeyBytes)
+            _guard?.Wrote(Field, bytes.Length);
+        return Encoding.UTF8.GetString(bytes);
+    }
 
     /// <summary>A value without an identity is written each time that it occurs, so a cycle would never end.</summary>
     private bool TryDefer(object value, Shape shape, bool hasIdentity)

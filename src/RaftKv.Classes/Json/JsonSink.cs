@@ -16,6 +16,8 @@ internal sealed class JsonSink(XxHash3? hash = null) : IBufferWriter<byte>
 
     public long Length { get; private set; }
 
+    public bool KeepsBytes => hash is null;
+
     public void Advance(int count)
     {
         _used += count;

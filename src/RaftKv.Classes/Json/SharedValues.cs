@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Text.Json;
 
 namespace RaftKv.Classes.Json;
@@ -12,10 +13,14 @@ internal sealed class SharedValues
     // The offsets of the contents in later lines, by the numbers or the offsets of their values.
     private readonly Dictionary<int, int> _contents = [];
 
-    public SharedValues(ReadOnlyMemory<byte> bytes)
+    // The offsets to which references refer; null if every value is kept.
+    private readonly HashSet<int>? _targets;
+
+    public SharedValues(ReadOnlyMemory<byte> bytes, bool keepsAll)
     {
         var span = bytes.Span;
-        if (span.IndexOf("{\"$at\":"u8) >= 0)
+        _targets = keepsAll ? null : FindTargets(span);
+        if (span.IndexOf(ReferenceStart) >= 0)
             _byOffset = [];
         if (span.IndexOf("{\"$ref\":"u8) >= 0)
             _byNumber = [];
@@ -43,11 +48,13 @@ internal sealed class SharedValues
     /// <summary>Whether the reader has skipped values, so that it cannot count them.</summary>
     public bool HasGaps { get; set; }
 
+    private static ReadOnlySpan<byte> ReferenceStart => "{\"$at\":"u8;
+
     public object? At(int offset) => _byOffset?.GetValueOrDefault(offset);
 
     public object Numbered(int number) => _byNumber![number];
 
-    public void AddBytes(byte[] value, int offset) => _byOffset?.Add(offset, value);
+    public void AddBytes(byte[] value, int offset) => Keep(value, offset);
 
     /// <summary>Adds an object or a collection that begins.</summary>
     /// <returns>Whether its content is in a later line.</returns>
@@ -60,7 +67,25 @@ internal sealed class SharedValues
             Unfilled.Enqueue((value, content));
         _byNumber?.Add(value);
         if (hasIdentity)
-            _byOffset?.Add(offset, value);
+            Keep(value, offset);
         return isDeferred;
+    }
+
+    private static HashSet<int> FindTargets(ReadOnlySpan<byte> bytes)
+    {
+        HashSet<int> targets = [];
+        foreach (var part in bytes.Split(ReferenceStart))
+        {
+            if (Utf8Parser.TryParse(bytes[part], out int target, out _))
+                targets.Add(target);
+        }
+
+        return targets;
+    }
+
+    private void Keep(object value, int offset)
+    {
+        if (_targets is null || _targets.Contains(offset))
+            _byOffset?.Add(offset, value);
     }
 }

@@ -146,9 +146,11 @@ public sealed class ClassTest<T>
         ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
         var hasAccepted = new OrderedDictionary<ClassMethod, bool>();
         var isBlamed = false;
+        var bloat = new SnapshotBloat();
         var scenario = ScenarioOf(_tested with
         {
             Blamed = () => isBlamed = true,
+            Changed = bloat.Check,
             Called = (method, isAccepted) => hasAccepted[method] = isAccepted || hasAccepted.GetValueOrDefault(method),
         });
         if (_tested.DrawsAwkward)
@@ -183,6 +185,8 @@ public sealed class ClassTest<T>
 
         foreach (var warning in _tested.AllScans.SelectMany(ClassMistakes.WarningsOf))
             Warn(warning);
+        if (bloat.Warning is not null)
+            Warn(bloat.Warning);
     }
 
     /// <inheritdoc cref="Sim.Scenario.RunCommandLine"/>

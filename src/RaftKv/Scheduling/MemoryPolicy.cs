@@ -21,6 +21,12 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The same for a node that may hold two states: one before 0.4.0, or the host of a class.</summary>
     public long SmallStoreBytes => Percent(35);
 
+    /// <summary>The largest class that keeps a second instance, see <c>ClassShadow</c>.</summary>
+    public long ShadowedClassBytes => Percent(25);
+
+    /// <summary>The most memory for the commands that such an instance has not repeated yet.</summary>
+    public long ShadowBacklogBytes => Percent(5);
+
     /// <summary>
     /// The part of the store's share for a history that the leader compacts by itself. It is always kept free, so that
     /// the memory for keys does not depend on the time since the last compaction.

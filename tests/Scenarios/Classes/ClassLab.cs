@@ -1,4 +1,5 @@
 using RaftKv.Classes;
+using RaftKv.Classes.Json;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -21,6 +22,8 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
     public ClassServing Serving { get; set; } = new() { RunOnWorker = job => AfterAsync(rig, Rig.Ms(1), job) };
 
     public long MemoryBytes { get; set; }
+
+    public Heap Heap { get; set; } = new();
 
     /// <summary>The newest protocol version of each server that starts.</summary>
     public int Protocol { get; set; } = ProtocolVersions.Supported.Newest;
@@ -100,13 +103,18 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
         Versions = ProtocolVersions.Supported with { Newest = Protocol },
         KeyValue = new KvOptions
         {
-            Class = HasOldSchema
-                ? new WithOldSchema(ReplicatedClass.ForServer(typeof(T)))
-                : ReplicatedClass.ForServer(typeof(T)),
+            Class = HasOldSchema ? new WithOldSchema(CodeOf<T>()) : CodeOf<T>(),
             ClassServing = Serving,
             Memory = new MemoryAccount(MemoryBytes),
         },
     };
+
+    private ReplicatedClass CodeOf<T>()
+    {
+        var code = ReplicatedClass.ForServer(typeof(T));
+        code.Heap = Heap;
+        return code;
+    }
 
     private sealed class WithOldSchema(ReplicatedClass code) : IHostedClass
     {

@@ -22,6 +22,7 @@ public sealed class ClassPauseTests
         leader.Replica.Snapshots.TakeNow();
         await lab.Rig.SleepAsync(Rig.Ms(2000));
         Assert.Equal(1, lab.Logged("the calls of Pages have paused 1.5 s for a snapshot"));
+        Assert.Equal(1, lab.Logged("the setting KeepShadow"));
     });
 
     [Theory]

@@ -63,6 +63,8 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
                 return own;
             _first.Add(start, (Server, own));
             Judge(own, before, call, Step);
+            if (!call.IsReadOnly)
+                tested.Changed?.Invoke(instance, own.State.Snapshot.Length);
             if (tested.Class.Find(call.Key) is { } method)
             {
                 tested.Called?.Invoke(method, own.Outcome.Result.Succeeded);

@@ -36,6 +36,8 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
     public IHostedInstance Load(ReadOnlyMemory<byte> state, HostedVersion version) =>
         new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heapBytesPerByte);
 
+    public void Check(StateSnapshot snapshot, HostedVersion version) => release.Check(snapshot, version);
+
     private sealed class CheckedInstance(ClassInstance instance, CallChecks checks, long heapBytesPerByte)
         : IHostedInstance
     {
@@ -47,6 +49,8 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
         public int OldestReader => instance.OldestReader;
 
         public PendingTimer? NextTimer => instance.NextTimer;
+
+        public string? TimerObstacle => instance.TimerObstacle;
 
         public CallOutcome Run(KvRequest request, CallInput input)
         {
@@ -71,10 +75,12 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
         public StateSurvey Survey(HostedVersion? blocked) =>
             instance.Survey(blocked) with { HeapBytes = State.Snapshot.Length * heapBytesPerByte };
 
-        public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers)
+        public bool ReloadsFor(HostedVersion version) => instance.ReloadsFor(version);
+
+        public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers, Action<byte[]>? reloaded)
         {
             PendingTimer[] timers = [.. instance.Timers.All];
-            var upgraded = instance.Upgrade(version, convertsTimers);
+            var upgraded = instance.Upgrade(version, convertsTimers, reloaded);
             checks.ReportTimers(TimerCheck.ProblemOfUpgrade(timers, upgraded));
             return new CheckedInstance(upgraded, checks, heapBytesPerByte) { _timeMs = _timeMs };
         }

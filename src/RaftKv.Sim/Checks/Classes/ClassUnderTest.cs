@@ -37,6 +37,9 @@ internal sealed record ClassUnderTest
     /// <summary>Is told of each call that a server runs, and whether the method has accepted it.</summary>
     public Action<ClassMethod, bool>? Called { get; init; }
 
+    /// <summary>Is told of a server's instance and the length of its snapshot, once after each command.</summary>
+    public Action<ClassInstance, int>? Changed { get; init; }
+
     /// <summary>Is told when a run fails because of the class or its test, and not because of the servers.</summary>
     public Action? Blamed { get; init; }
 

@@ -24,6 +24,7 @@ internal sealed class ClassServers : RepeatingFaults
     private readonly SeedConfiguration _configuration;
     private readonly CheckedClass[] _releases;
     private readonly IDecisions _delays;
+    private readonly IDecisions _shadows;
     private readonly ClassReplays _replays;
     private int _deployed;
     private bool _isNextJobSlow;
@@ -37,6 +38,7 @@ internal sealed class ClassServers : RepeatingFaults
         _replays = replays;
         _configuration = configuration;
         _delays = run.World.Decisions.Stream(Concern.Workload, 3);
+        _shadows = run.World.Decisions.Stream(Concern.Workload, 7);
         var checks = new CallChecks(run, tested);
         var heapBytesPerByte = RoomBytes == 0 ? 0 : new MemoryPolicy(MemoryLimitBytes).SmallStoreBytes / RoomBytes;
         _releases =
@@ -75,7 +77,9 @@ internal sealed class ClassServers : RepeatingFaults
     {
         foreach (var server in _cluster.Machines.Select(machine => machine.Server).OfType<KvServer>())
         {
-            var problem = server.StateMachine.State.Class.Object.SnapshotProblem;
+            var hosted = server.StateMachine.State.Class.Object;
+            // A shadow may end only for lack of memory.
+            var problem = hosted.SnapshotProblem ?? (RoomBytes == 0 ? hosted.ShadowProblem : null);
             if ((server.Class?.Health.OwnDifference ?? problem) is { } alarm)
                 World.Fail("servers with equal states raise no alarm", alarm);
         }
@@ -104,7 +108,12 @@ internal sealed class ClassServers : RepeatingFaults
         KeyValue = options.KeyValue with
         {
             Class = _releases[_deployed],
-            ClassServing = new() { RunOnWorker = RunAsideAsync, CompareEvery = _configuration.ElectionTimeout * 2 },
+            ClassServing = new()
+            {
+                RunOnWorker = RunAsideAsync,
+                KeepsShadow = _shadows.Choose("shadow", 2) == 1,
+                CompareEvery = _configuration.ElectionTimeout * 2,
+            },
             Memory = RoomBytes == 0 ? options.KeyValue.Memory : new MemoryAccount(MemoryLimitBytes),
             Limits = options.KeyValue.Limits with { MaxValueBytes = KvLimits.Default.MaxValueBytes },
         },

@@ -84,13 +84,14 @@ internal static class Leftovers
         var account = servers[0].Node.Memory;
         var states = servers.Select(server => server.StateMachine.State);
         var keys = states.Sum(state => state.Memory.KeysBytes);
+        var shadows = states.Sum(state => state.Class.ShadowBytes);
         var logs = servers.Sum(server => server.Replica.Snapshots.LogBytes);
         var events = account.BytesOf(MemoryUse.Events) - (etcd?.EventsOfOthers(account) ?? 0);
         return FirstOf(
             (account.BytesOf(MemoryUse.Keys) - keys, "bytes more in its account than its keys take"),
             (account.BytesOf(MemoryUse.Log) - logs, "bytes more in its account than its logs take"),
             (account.IsHeapFull ? 1 : 0, "heap that still counts as full"),
-            (account.BytesOf(MemoryUse.Snapshots), "bytes for snapshots in its account"),
+            (account.BytesOf(MemoryUse.Snapshots) - shadows, "bytes for snapshots in its account"),
             (account.BytesOf(MemoryUse.Requests), "bytes for requests in its account"),
             (account.BytesOf(MemoryUse.Answers), "bytes for answers in its account"),
             (events, "bytes for events in its account"),

@@ -30,7 +30,7 @@ internal sealed class OpaqueClass : IHostedClass, IHostedInstance
 
     public StateSurvey Survey(HostedVersion? blocked) => new(0, 0, []);
 
-    public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers) => this;
+    public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers, Action<byte[]>? reloaded) => this;
 
     public string? FindObstacle(HostedVersion version) => null;
 }

@@ -9,6 +9,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     private readonly MemoryHold _keys = new(account, MemoryUse.Keys);
     private readonly MemoryHold _history = new(account, MemoryUse.History);
     private readonly MemoryHold _snapshots = new(account, MemoryUse.Snapshots);
+    private readonly MemoryHold _shadow = new(account, MemoryUse.Snapshots);
 
     // The oldest revision when its changes were last counted, their number, and the separate values up to their end.
     private (long Revision, long Records, long SeparateValues) _oldest;
@@ -26,7 +27,13 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     /// <summary>The state's part of <see cref="MemoryUse.Keys"/>.</summary>
     public long KeysBytes =>
         EntriesBytes + state.Store.ResidentBytes + state.Sessions.ResidentBytes + state.Leases.ResidentBytes
-        + state.Class.MemoryBytes;
+        + ClassBytes;
+
+    /// <summary>
+    /// A class whose objects share long values can measure more than the whole heap. It must count as full, but leave
+    /// room for the calls that shrink it.
+    /// </summary>
+    public long ClassBytes => Math.Min(state.Class.MemoryBytes, account.Policy.AmpleBytes);
 
     /// <summary>The memory for keys and history that the account has from this state.</summary>
     public long HeldBytes => _keys.Bytes + _history.Bytes;
@@ -55,6 +62,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
         _keys.Resize(KeysBytes);
         _history.Resize(HistoryBytes);
         _snapshots.Resize(state.SavedBytes);
+        _shadow.Resize(state.Class.ShadowBytes);
         var deletedKeys = Math.Min(state.Deleted.Count, compactableRecords);
         var bytesPerDeletedKey = DeletedBytes / Math.Max(1, state.Deleted.Count);
         var separateValues = history.SeparateBefore(history.End) - _oldest.SeparateValues;
@@ -89,6 +97,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
         _keys.Dispose();
         _history.Dispose();
         _snapshots.Dispose();
+        _shadow.Dispose();
     }
 
     /// <summary>Counts everything again. The larger the state, the more rarely that happens.</summary>

@@ -27,6 +27,7 @@ internal sealed partial class ClassHealth
     private readonly LogIndex? _acceptedThrough;
     private int _versionWithoutWayBack;
     private int _versionOfWarnings;
+    private string? _loggedShadowProblem;
     private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
 
     public ClassHealth(
@@ -58,6 +59,11 @@ internal sealed partial class ClassHealth
         ? $"{State.Name} on {Self.Name} differs from {(leader == Self ? "its own first run" : leader.Name)} in "
             + $"{location}. The class is not deterministic, or a change of its code is not behind "
             + "Replicated.Version"
+        : null;
+
+    public string? ShadowWarning => State.Object.ShadowProblem is { } problem
+        ? $"{State.Name} has dropped its shadow, so calls pause for snapshots and comparisons until a restart: "
+            + problem
         : null;
 
     private NodeId Self => _replica.Raft.Id;
@@ -98,11 +104,12 @@ internal sealed partial class ClassHealth
 
     public string? MemoryWarning()
     {
-        var share = (double)State.MemoryBytes + _memory.FreeBytes;
+        var share = (double)_machine.State.Memory.ClassBytes + _memory.FreeBytes;
         return State.MemoryBytes < share * WarningPercent / 100
             ? null
             : $"{State.Name} takes {State.MemoryBytes >> 20} MiB of the {(long)share >> 20} MiB that the smallest "
-                + "member has for it. When they are full, only commands with [FreesMemory] are accepted";
+                + "member has for it. When they are full, only commands with [FreesMemory] are accepted"
+                + (State.Object.Size.LargestField is { } field ? $". Its largest part is the field {field}" : "");
     }
 
     /// <summary>Returns a difference that all other members report. Then this leader is a suspect, too.</summary>
@@ -145,8 +152,11 @@ internal sealed partial class ClassHealth
         LogChanges();
     }
 
-    private void LogChanges()
+    public void LogChanges()
     {
+        if (State.Object.ShadowProblem != _loggedShadowProblem && ShadowWarning is { } warning)
+            LogWarning(_log, warning);
+        _loggedShadowProblem = State.Object.ShadowProblem;
         if (State.Version.Number != _logged.Version)
             LogVersion(_log, State.Version.Number, State.Name);
         var differs = State.Comparison.Difference is not null;

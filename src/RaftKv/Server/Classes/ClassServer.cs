@@ -48,10 +48,11 @@ internal sealed class ClassServer : IDisposable
         var worker = State.Object.Worker;
         worker.RunOnWorker = serving.RunOnWorker;
         worker.Failed += replica.Fail;
-        var pauses = new PauseLog(machine, _time, log);
+        var pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
         worker.Pausing += pauses.OnPausing;
         worker.Idle += pauses.OnIdle;
         worker.Idle += OnIdle;
+        worker.Changed += OnChanged;
         machine.Applied += OnApplied;
     }
 
@@ -78,8 +79,7 @@ internal sealed class ClassServer : IDisposable
     /// the log. A snapshot without a version must not have fields that other members do not know. And a server that
     /// stops because its code is too new must be able to go back.
     /// </summary>
-    public bool KeepsLog =>
-        State.Comparison.Difference is not null || IsAheadOfUnversionedState || _skipped.Undecided is not null;
+    public bool KeepsLog => State.Comparison.Difference is not null || IsAheadOfUnversionedState || _skipped.MayStop;
 
     /// <summary>
     /// Whether this code may have more fields than a state without a version. Version 1 adds none. A member with later
@@ -94,6 +94,7 @@ internal sealed class ClassServer : IDisposable
     public void Start(NodeHealth nodeHealth)
     {
         Leader.CheckNow();
+        State.Object.Shadow?.Resume();
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
         _skipped.Check();
@@ -125,7 +126,7 @@ internal sealed class ClassServer : IDisposable
         var waiting = _class.Newest.Number > State.Version.Number
             ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
             : null;
-        string?[] warnings = [Health.MemoryWarning(), Leader.Obstacle ?? waiting, Clocks.Warning];
+        string?[] warnings = [Health.MemoryWarning(), Health.ShadowWarning, Leader.Obstacle ?? waiting, Clocks.Warning];
         return status with
         {
             ClassName = State.Name,
@@ -138,6 +139,7 @@ internal sealed class ClassServer : IDisposable
     {
         Leader.Dispose();
         _queries.Dispose();
+        State.Object.Close();
     }
 
     private static LoggedResults ReadResults(Raft raft)
@@ -166,6 +168,14 @@ internal sealed class ClassServer : IDisposable
             Waiters.OnChange();
     }
 
+    private void OnChanged()
+    {
+        if (_replica.IsStopped)
+            return;
+        _machine.State.Memory.Measure();
+        Health.LogChanges();
+    }
+
     private void OnIdle()
     {
         if (_replica.IsStopped)
@@ -174,6 +184,7 @@ internal sealed class ClassServer : IDisposable
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
         _skipped.Check();
+        State.Object.Shadow?.Resume();
         ((IReplicaLoop)_replica).ScheduleTurn();
     }
 }

@@ -19,6 +19,9 @@ internal sealed class SkippedVersionGuard(
     /// <summary>Why this server may be about to stop. A rollout must not take it for healthy meanwhile.</summary>
     public string? Undecided => _mustServe ? null : _problem;
 
+    /// <summary>Whether this server may yet stop. Older code could not load its snapshots.</summary>
+    public bool MayStop => _problem is not null;
+
     private Raft Raft => replica.Raft;
 
     private bool HasCaughtUp => Raft.Leader != NodeId.None && Raft.Log.Contains(replica.Applied, Raft.Term);
