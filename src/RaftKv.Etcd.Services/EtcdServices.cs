@@ -168,6 +168,7 @@ internal sealed class EtcdServices : IDisposable
         EtcdException? failure = null;
         try
         {
+            _memberRules.RequireFiles(method);
             if (!method.ServesOnLearner)
                 _memberRules.RequireVoter();
             if (_rules.Current is null && (!method.ServesAlone || _memberRules.NeedsLogin))

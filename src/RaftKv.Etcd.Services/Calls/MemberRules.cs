@@ -6,11 +6,13 @@ using RaftKv.Server;
 
 namespace RaftKv.Etcd.Calls;
 
-/// <summary>The refusals of a member with <see cref="EtcdLimits.HasEtcdFlags"/>. Without them, it has none.</summary>
+/// <summary>The refusals of a member. Most apply only with <see cref="EtcdLimits.HasEtcdFlags"/>.</summary>
 internal sealed class MemberRules(Store store, KvServerOptions node, UserRules users)
 {
     /// <summary>As in etcd, a learner with this share of the log is in sync.</summary>
     private const double ReadyShare = 0.9;
+
+    private const string LoginPath = "/etcdserverpb.Auth/Authenticate";
 
     /// <summary>
     /// Whether even the calls that answer without a leader need a user. A member that has found no leader since its
@@ -32,6 +34,16 @@ internal sealed class MemberRules(Store store, KvServerOptions node, UserRules u
     {
         if (Apply && Raft.Configuration.Find(Raft.Id) is { } self && IsLearner(self))
             throw EtcdException.Of(GrpcStatus.FailedPrecondition, "rpc not supported for learner");
+    }
+
+    /// <summary>
+    /// A member that has lost its files serves only what a backup needs, with or without etcd's flags. It could forward
+    /// writes, but it would never learn that a permission has ended.
+    /// </summary>
+    public void RequireFiles(Method method)
+    {
+        if (Raft.IsWithdrawn && method is { ServesOnLearner: false, ServesAlone: false, Path: not LoginPath })
+            throw EtcdException.NoLeader();
     }
 
     public void RequireLeader()

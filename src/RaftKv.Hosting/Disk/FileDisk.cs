@@ -6,7 +6,7 @@ using RaftKv.Storage;
 namespace RaftKv.Hosting.Disk;
 
 /// <summary>A private directory of the file system. Only one process can use it at a time.</summary>
-internal sealed class FileDisk : IDisk, IDisposable
+internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
 {
     /// <summary>The name of the file that locks the directory.</summary>
     public const string LockFileName = "lock";
@@ -17,6 +17,8 @@ internal sealed class FileDisk : IDisk, IDisposable
     private readonly DataPaths _paths;
     private readonly FileStream _lock;
     private readonly FileStream? _logLock;
+    private readonly OpenDirectory _data;
+    private readonly OpenDirectory _log;
     private readonly DiskThread _thread;
     private int _scratchFiles;
     private bool _hasBegunStage;
@@ -40,6 +42,8 @@ internal sealed class FileDisk : IDisk, IDisposable
             throw;
         }
 
+        _data = new OpenDirectory(_paths.Data);
+        _log = _paths.IsSplit ? new OpenDirectory(_paths.Log) : _data;
         _thread = new DiskThread("disk " + directory, loop);
     }
 
@@ -114,6 +118,16 @@ internal sealed class FileDisk : IDisk, IDisposable
     /// <inheritdoc/>
     public ValueTask FlushDirectoryAsync() => _thread.RunAsync(_paths.Flush);
 
+    /// <inheritdoc/>
+    public async ValueTask<string?> FindLostAsync(IReadOnlyList<(string Name, long Bytes)> files)
+    {
+        string? lost = null;
+        await _thread.RunAsync(() => lost = files.FirstOrDefault(file => IsLost(file.Name, file.Bytes)).Name);
+        return lost;
+
+        bool IsLost(string name, long bytes) => (IsSegment(name) ? _log : _data).HasLost(name, bytes);
+    }
+
     /// <summary>The free space in the data directory; the largest number if the system does not say it.</summary>
     public async ValueTask<long> FreeBytesAsync()
     {
@@ -144,6 +158,8 @@ internal sealed class FileDisk : IDisk, IDisposable
     {
         _thread.Dispose();
         EndStage();
+        _log.Dispose();
+        _data.Dispose();
         _logLock?.Dispose();
         _lock.Dispose();
     }

@@ -10,6 +10,7 @@ namespace RaftKv.Hosting.Disk;
 /// </summary>
 internal static partial class UnixFile
 {
+    private const int NoSuchFile = 2;
     private const int Interrupted = 4;
     private const int WouldBlockOnLinux = 11;
     private const int WouldBlockOnMac = 35;
@@ -88,6 +89,22 @@ internal static partial class UnixFile
             ? new SafeFileHandle(descriptor, ownsHandle: true)
             : null;
 
+    /// <summary>Opens a file of an open directory for reading, whatever the path of that directory is by now.</summary>
+    /// <exception cref="FileNotFoundException">The file or the directory is deleted.</exception>
+    /// <exception cref="IOException">The file cannot be opened for another reason.</exception>
+    public static SafeFileHandle OpenIn(SafeFileHandle directory, string name)
+    {
+        int descriptor;
+        while ((descriptor = OpenAt(directory, name, ReadOnly)) < 0)
+        {
+            if (Marshal.GetLastPInvokeError() == NoSuchFile)
+                throw new FileNotFoundException($"There is no file {name}.", name);
+            ThrowUnlessInterrupted("open", name);
+        }
+
+        return new SafeFileHandle(descriptor, ownsHandle: true);
+    }
+
     /// <summary>Frees the blocks of a part of a file. Where that is impossible, they stay.</summary>
     public static void PunchHole(SafeFileHandle file, long offset, long length)
     {
@@ -127,6 +144,9 @@ internal static partial class UnixFile
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);
+
+    [LibraryImport("libc", EntryPoint = "openat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int OpenAt(SafeFileHandle directory, string name, int flags);
 
     [LibraryImport("libc", EntryPoint = "fsync", SetLastError = true)]
     private static partial int Sync(int descriptor);

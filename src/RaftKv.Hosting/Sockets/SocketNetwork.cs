@@ -77,6 +77,7 @@ internal sealed partial class SocketNetwork(
             var listener = new SocketListener(this, socket, accept);
             _open.Add(listener);
             listener.Start(loop.Timers);
+            BoundAddress.Log(logger, address, endPoint);
             return listener;
         }
         catch (Exception exception) when (SocketFailure.Includes(exception))

@@ -50,6 +50,9 @@ internal static class DataDirectory
         if (existed && !IsEmpty(path) && !File.Exists(Path.Combine(path, Unfinished)))
         {
             string[] names = [.. DataPaths.Open(path).List()];
+            if (NewStorage.HasLostLog(names))
+                throw new UsageException(
+                    $"DataDirectory {path} is not empty. {MissingStorageException.OfLostLog().Message}");
             throw new UsageException(NewStorage.HasData(names)
                 ? $"DataDirectory {path} is not empty: it has the data of a node. {ifData}"
                 : $"DataDirectory {path} is not empty, and has no data of a node. Check the path: a node needs a "

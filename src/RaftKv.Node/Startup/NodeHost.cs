@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Services;
+using RaftKv.Etcd.Users;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
@@ -21,6 +22,10 @@ internal sealed class NodeHost : IDisposable
     private const string WhatIfLost =
         "If this node has run before, look for its data: is the path right, and the volume mounted? If the data is "
         + "lost, the node must not vote again: remove it from the cluster and add it again with a new id.";
+
+    private const string WhatIfDamaged =
+        "Keep the directory. If the next start fails, too, and the other nodes work, replace this node under a new "
+        + "id. Otherwise restore a backup into new directories.";
 
     private const string HowToBegin =
         "To create a new cluster, use `init`, but never for a cluster that has run. To join a cluster, use "
@@ -130,7 +135,9 @@ internal sealed class NodeHost : IDisposable
             NodeLog.Stopped(log);
         else if (fault is MissingStorageException && settings is null)
             NodeLog.StoppedBy(log, $"{directory}: {fault.Message} {HowToBegin}");
-        else if (fault is CorruptStorageException or ForeignStorageException or MissingStorageException)
+        else if (fault is CorruptStorageException)
+            NodeLog.StoppedBy(log, $"{directory}: {fault.Message}. {WhatIfDamaged}");
+        else if (fault is ForeignStorageException or MissingStorageException)
             NodeLog.StoppedBy(log, $"{directory}: {fault.Message}");
         else if (fault is IOException)
             NodeLog.StoppedBy(log, fault.Message);
@@ -206,7 +213,13 @@ internal sealed class NodeHost : IDisposable
             });
             (var server, options) = (_store.Server, _store.Options);
             if (_store.Shards is null)
-                EtcdUsers.Apply(server, _machine.Platform);
+            {
+                var users = ClerkAccess.Apply(server, platform);
+                SalvageWarning.LogIfSalvaged(_options.DataDirectory, users, log);
+            }
+
+            if (_settings is not null && EtcdDirectory.KeepEtcdOut(_options.DataDirectory) is { } unguarded)
+                NodeLog.Remark(log, unguarded);
             Inform(server.Node.Health);
             if (_settings?.Plan.AdvertisedAddress is { } advertised)
                 FollowMove(server, advertised);

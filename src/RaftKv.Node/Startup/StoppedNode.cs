@@ -73,13 +73,13 @@ internal sealed class StoppedNode : IDisposable
 
     /// <summary>Like <see cref="RecoverAsync"/>, after that has found the data damaged.</summary>
     /// <returns>Whether the node is a lone member whose data can be salvaged.</returns>
-    public Task<bool> SalvageAsync(long revisionBump, bool hasConsent, Action<StoreSalvage> review) =>
+    public Task<bool> SalvageAsync(long revisionBump, bool hasConsent, Func<StoreSalvage, Task> review) =>
         _machine.RunAsync(async platform =>
         {
             var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
             if (_survivors.Count > 0 || await StoreSalvage.OpenAsync(options, platform.Disk) is not { } salvage)
                 return false;
-            review(salvage);
+            await review(salvage);
             if (hasConsent)
                 await salvage.CompleteAsync(platform.Entropy, revisionBump);
             return true;

@@ -124,6 +124,12 @@ internal enum Situation
 
     /// <summary>A lone member with a lost sector becomes a new cluster.</summary>
     LoneMemberSalvaged,
+
+    /// <summary>A running node notices that its log is deleted.</summary>
+    LostLogNoticed,
+
+    /// <summary>All nodes have lost their logs, and give a backup from their memory.</summary>
+    BackupFromMemory,
 }
 
 /// <summary>The situations that one run has reached.</summary>

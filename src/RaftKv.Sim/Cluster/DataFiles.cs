@@ -20,6 +20,9 @@ internal sealed class DataFiles(SimVolume volume, string directory)
             name => SnapshotHeader.TryParseName(name, out _, out _) || SegmentHeader.TryParseName(name, out _)),
     ];
 
+    /// <summary>The names of the log's files.</summary>
+    public string[] LogNames => [.. Names.Where(name => SegmentHeader.TryParseName(name, out _))];
+
     /// <summary>Where the last valid batch of a log file lies; both are 0 if the file has none.</summary>
     public static (int Start, int End) LastBatchIn(string name, byte[] file)
     {
@@ -46,6 +49,8 @@ internal sealed class DataFiles(SimVolume volume, string directory)
         && name == SnapshotHeader.FileName(group, id)
         && !volume.Files[_prefix + name].HasOutlivedDeletion);
 
+    public bool Has(string name) => volume.Files.ContainsKey(_prefix + name);
+
     public int LengthOf(string name) => volume.Files[_prefix + name].Length;
 
     public byte[] Read(string name)
@@ -68,6 +73,13 @@ internal sealed class DataFiles(SimVolume volume, string directory)
     public void Delete(string name)
     {
         volume.Delete(_prefix + name);
+        volume.FlushDirectory();
+    }
+
+    /// <summary>Moves a file to another directory. A process that has opened it goes on writing to it.</summary>
+    public void MoveTo(DataFiles other, string name)
+    {
+        volume.Rename(_prefix + name, other._prefix + name);
         volume.FlushDirectory();
     }
 

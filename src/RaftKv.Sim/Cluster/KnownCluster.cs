@@ -61,7 +61,7 @@ internal sealed class KnownCluster
     /// <summary>Lets the checks observe a node that is about to start.</summary>
     public StoreNodeOptions Observe(StoreNodeOptions options)
     {
-        var (address, id) = (options.Server.Address, options.Server.Replica.Raft.Id.Value);
+        var address = options.Server.Address;
         var watches = new Dictionary<GroupId, KnownGroup.Watch>();
         return options with
         {
@@ -73,9 +73,9 @@ internal sealed class KnownCluster
                     $"{address} mistakes the layout of a store with {Shards} shards");
                 watches[server.Group].Started(server);
             },
-            Repairing = damage =>
+            Repairing = (id, damage) =>
             {
-                var damaged = Groups[0].ReplicasOf(id).FirstOrDefault(replica => replica.DamagedAt is not null)
+                var damaged = Groups[0].ReplicasOf(id.Value).FirstOrDefault(replica => replica.DamagedAt is not null)
                     ?? throw Promise.Repair.Broken($"nobody has damaged the files of {address}, but: {damage.Message}");
                 damaged.IsRepaired = true;
             },

@@ -28,7 +28,7 @@ internal sealed class Machine
         (_world, _options, Address, Id) = (world, options, address, id);
         Host = world.AddNode(address, platform => _service?.Invoke(platform with
         {
-            Disk = Open(Directory),
+            Disk = new DeletableDirectory(Open(Directory), Files),
             FreeDiskBytes = () => new(Host!.DiskFaults.CapacityBytes - Disk.Volume.UsedBytes),
         }));
         Host.FaultHandler = failure =>
@@ -86,6 +86,9 @@ internal sealed class Machine
 
     /// <summary>Whether <see cref="Stop"/> cuts the power, or only kills the process.</summary>
     public bool LosesPower { get; set; } = true;
+
+    /// <summary>The generation of the host in which an operator has last deleted the node's log.</summary>
+    public int? LostLogIn { get; set; }
 
     /// <summary>Changes the options at each start of the node.</summary>
     public Func<StoreNodeOptions, StoreNodeOptions> Configure { get; set; } = static options => options;
@@ -229,6 +232,19 @@ internal sealed class Machine
         Host.Start();
     }
 
+    /// <summary>Lets the node stop as after SIGTERM, and ends the process.</summary>
+    public void StopInOrder()
+    {
+        Post(_ =>
+        {
+            // A stopping node need not exit after an error of its disk, and nobody starts it again after a crash.
+            _service = null;
+            Services?.Dispose();
+            return Node!.StopAsync();
+        });
+        Stop();
+    }
+
     /// <summary>Ends the process with an error. It starts again after a pause, with a repaired disk.</summary>
     public void Exit(string reason, TimeSpan? pause = null)
     {
@@ -336,7 +352,8 @@ internal sealed class Machine
         var deadline = Options.Replica.Raft.ElectionTimeout;
         _world.After(deadline, () =>
         {
-            if (loop.IsStopped)
+            // A node that has lost its files keeps running, and promises nothing any more.
+            if (loop.IsStopped || Server is { Replica.Raft.IsWithdrawn: true })
                 return;
             if (snapshot is { IsGivenUp: true })
             {

@@ -148,6 +148,10 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         return true;
     }
 
+    /// <summary>Starts a member with flags that name all present members, and would let it found a cluster.</summary>
+    public IOException? TryRestart(Machine node) =>
+        TryStart(node, _flags[node] with { Initial = [.. Nodes], IsNew = true });
+
     private static bool IsKnown(Machine node) => node.Server?.Replica.Raft is { } raft
         && MemberProfile.Of(raft.ConfigurationAt(raft.CommitIndex).Find(raft.Id)) is { HasRun: true };
 

@@ -43,7 +43,11 @@ internal sealed class OperatorProcedures
         // The clients of a class cannot leave an address to another cluster.
         var withKeys = site.Clients is ClassWorkload ? 0 : 1;
         var inUnrest = _settings.WorksInUnrest ? 1 : 0;
-        _procedures = _settings.UsesEtcdFlags ? [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart)] :
+        var logs = new LostLogProcedures(_site, _backups, _settings.UsesEtcdFlags ? _flags.TryRestart : TryServe);
+        var losesLogs = _settings.LosesLogs ? 1 : 0;
+        (int, Func<bool>)[] withFlags =
+            [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart), (losesLogs, logs.Lose)];
+        _procedures = _settings.UsesEtcdFlags ? withFlags :
         [
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
@@ -66,6 +70,7 @@ internal sealed class OperatorProcedures
             (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
             (inUnrest, () => unrest.During(_backups.Save)),
             (_settings.Salvages ? 12 : 0, new SalvageProcedures(_site, _backups).Salvage),
+            (3 * losesLogs, logs.Lose),
         ];
     }
 
@@ -117,6 +122,12 @@ internal sealed class OperatorProcedures
         foreach (var node in _site.Cluster.Nodes)
             _site.Health.AwaitReady(node);
         _site.InsistOnNoProblem("client status", () => _site.Health.Status());
+    }
+
+    private IOException? TryServe(Machine node)
+    {
+        Site.Assign(node, _site.Cluster);
+        return node.TryServe(_site.Cluster.Shards, joins: false, _site.Cluster.Nodes);
     }
 
     private void Found()

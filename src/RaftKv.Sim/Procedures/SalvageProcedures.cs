@@ -40,8 +40,12 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
 
         var whole = LogIndex.Max(lost.WholeBefore, snapshot);
         StoreSalvage? found = null;
-        var failure = site.Offline(
-            node, async platform => found = await StoreSalvage.OpenAsync(node.Options, platform.Disk));
+        var hasAuthentication = false;
+        var failure = site.Offline(node, async platform =>
+        {
+            found = await StoreSalvage.OpenAsync(node.Options, platform.Disk);
+            hasAuthentication = found is not null && (await found.ReadKeptAsync(RestoredUsers.Of)).Enabled;
+        });
         Promise.Repair.Require(
             failure is null && (found is null ? aloneSince > whole : found.Kept.LastIndex >= whole),
             $"{node.Address} is whole up to entry {whole}, but `recover` keeps "
@@ -49,8 +53,11 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         if (found is null)
             return GoOn(node, intact);
         var step = old.Groups[0].StepAt(found.Kept.LastIndex, found.Kept.LastTerm);
-        // The Clerks create their users only once, so the operator does not accept the loss of that entry.
-        if (site.Clerks?.Store.Users is not null && LogStep.Replay(step, site.Sizes).Read(UserRules.Key) is null)
+        Promise.Restore.Require(
+            hasAuthentication == RestoredUsers.Of(LogStep.Replay(step, site.Sizes)).Enabled,
+            $"`recover` wrongly says that authentication will be {(hasAuthentication ? "on" : "off")}");
+        // The Clerks create their users only once, so the operator heeds the warning.
+        if (site.Clerks?.Store.Users is not null && !hasAuthentication)
             return GoOn(node, intact);
         var attempts = 0;
         site.Insist("recover", () =>

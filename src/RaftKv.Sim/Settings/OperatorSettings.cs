@@ -33,6 +33,9 @@ internal sealed record OperatorSettings
     /// <summary>Whether some procedures are <see cref="SalvageProcedures"/>.</summary>
     public bool Salvages { get; init; }
 
+    /// <summary>Whether some procedures are <see cref="LostLogProcedures"/>.</summary>
+    public bool LosesLogs { get; init; }
+
     /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
     public bool ChangesToEtcdFlags() => UsesEtcdFlags && FirstProtocol < ProtocolVersions.Supported.Newest;
 
@@ -60,6 +63,7 @@ internal sealed record OperatorSettings
                 UsesEtcdFlags = usesEtcdFlags,
                 VariesOrder = true,
                 Salvages = shards == 0,
+                LosesLogs = true,
                 WorksInUnrest = Often(choose, "unrest"),
                 Procedures = shards > 0 || usesEtcdFlags ? 4 : 6,
                 FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,

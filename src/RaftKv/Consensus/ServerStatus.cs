@@ -66,6 +66,9 @@ public sealed record ServerStatus(
     /// <summary>Whether a member's memory limits the store, so that a larger quota does not help.</summary>
     internal bool IsShortOfMemory { get; init; }
 
+    /// <summary>Whether the server has withdrawn from its cluster, and has its state only in memory.</summary>
+    internal bool HasLostFiles { get; init; }
+
     /// <summary>The incarnation of the cluster to which the server is bound; 0 if it is unknown.</summary>
     internal ulong Incarnation { get; init; }
 

@@ -7,7 +7,11 @@ namespace RaftKv.Maintenance;
 /// <param name="Snapshot">The last entry that the backup contains.</param>
 /// <param name="Bytes">The length of the content.</param>
 /// <param name="Server">The address of the server that has sent it.</param>
-internal sealed record SavedPart(int Shard, SnapshotId Snapshot, long Bytes, string Server);
+internal sealed record SavedPart(int Shard, SnapshotId Snapshot, long Bytes, string Server)
+{
+    /// <summary>Whether it is a <see cref="LastCopy"/>, which no leader has confirmed.</summary>
+    public bool IsLastCopy { get; init; }
+}
 
 /// <summary>The content of a group in a backup.</summary>
 /// <param name="Shard">The shard; 0 if the backup has a single group.</param>

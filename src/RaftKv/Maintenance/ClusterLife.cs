@@ -15,7 +15,7 @@ internal sealed record ClusterLife(ulong Founding, ulong Incarnation)
         get
         {
             // A recovered cluster may have no incarnation. It needs none, because its fingerprint is random.
-            if (Founding == 0 || (Incarnation == 0 && !new Configuration([], founding: Founding).IsRestored))
+            if (Incarnation == 0 && !new Configuration([], founding: Founding).IsRestored)
                 return 0;
             Span<byte> both = stackalloc byte[2 * sizeof(ulong)];
             BinaryPrimitives.WriteUInt64LittleEndian(both, Founding);

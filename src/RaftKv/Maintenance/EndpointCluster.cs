@@ -6,16 +6,22 @@ namespace RaftKv.Maintenance;
 /// <summary>Finds out which cluster the endpoints of a Clerk belong to. Clusters may have the same name.</summary>
 internal static class EndpointCluster
 {
-    /// <summary>Asks each endpoint once.</summary>
-    /// <returns>The identity, as far as the endpoints tell it.</returns>
-    /// <exception cref="ClerkRefusedException">The endpoints belong to different clusters.</exception>
-    public static async Task<ClusterLife> FindAsync(Clerk clerk, CancellationToken cancellationToken)
+    /// <summary>Asks each server once for its status in a group.</summary>
+    public static async Task<List<ServerAnswer>> AskAsync(
+        Clerk clerk, GroupId group, IReadOnlyList<string> servers, CancellationToken cancellationToken)
     {
-        await using var first = clerk.For(GroupId.First, clerk.Endpoints);
-        var questions = clerk.Endpoints.Select(address => ServerAnswer.AskAsync(first, address, cancellationToken));
+        await using var asking = clerk.For(group, servers);
+        var questions = servers.Select(address => ServerAnswer.AskAsync(asking, address, cancellationToken));
         var answers = new List<ServerAnswer>();
         foreach (var asked in questions.ToArray())
             answers.Add(await asked);
+        return answers;
+    }
+
+    /// <summary>The identity, as far as the endpoints tell it.</summary>
+    /// <exception cref="ClerkRefusedException">The endpoints belong to different clusters.</exception>
+    public static ClusterLife LifeOf(IReadOnlyList<ServerAnswer> answers)
+    {
         if (Conflict(answers) is { } clusters)
             throw new ClerkRefusedException(
                 $"The endpoints belong to different clusters of the same name: {clusters}. "

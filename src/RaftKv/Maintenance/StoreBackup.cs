@@ -39,7 +39,8 @@ internal static class StoreBackup
         CancellationToken cancellationToken = default)
     {
         // The address of a member may have gone to another cluster of the same name.
-        var life = await EndpointCluster.FindAsync(clerk, cancellationToken);
+        var endpoints = await EndpointCluster.AskAsync(clerk, GroupId.First, clerk.Endpoints, cancellationToken);
+        var life = EndpointCluster.LifeOf(endpoints);
         await using var ours = clerk.Within(life.Founding, life.Incarnation);
         var silent = new HashSet<string>();
         if (ours.Group != GroupId.First || await ReadMapAsync(ours, cancellationToken) is not { } map)
@@ -75,6 +76,9 @@ internal static class StoreBackup
         // shard comes last for the others, because each attempt costs a whole time-out.
         async Task<SavedPart> SaveGroupAsync(Clerk group, string file)
         {
+            if (endpoints.Exists(LastCopy.HasLostFiles)
+                && await LastCopy.FindAsync(group, cancellationToken) is { } last)
+                return await SaveLastCopyAsync(group, last, file);
             var (members, leader) = await group.GetMembersAsync(cancellationToken);
             string[] servers =
             [
@@ -98,6 +102,16 @@ internal static class StoreBackup
                     skipped?.Invoke(servers[i], failure);
                 }
             }
+        }
+
+        async Task<SavedPart> SaveLastCopyAsync(Clerk group, LastCopy last, string file)
+        {
+            await using var reader = group.Within(life.Founding, life.Incarnation, [last.Server]);
+            var pieces = reader.Administration.ReadPiecesAsync(
+                last.Server, isBackup: true, cancellationToken, atLeast: new SnapshotId(last.Applied, Term.Zero));
+            var (snapshot, bytes) = await ClusterBackup.SaveAsync(
+                pieces, group.Group, disk, file, () => Task.FromResult(life.Origin));
+            return new SavedPart(0, snapshot, bytes, last.Server) { IsLastCopy = true };
         }
     }
 

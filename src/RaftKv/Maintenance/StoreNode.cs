@@ -37,6 +37,9 @@ internal sealed partial class StoreNode(
             platform = platform with { Disk = kept };
         }
 
+        // The next step may be the first to open the log.
+        var storage = NodeDirectory.LoggingCuts(options.Server.Storage, platform.Logging);
+        options = options with { Server = options.Server with { Storage = storage } };
         (options, var shards) = options.Plan is null
             ? (options, await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk))
             : await MemberStart.PrepareAsync(options, platform, log);
@@ -92,7 +95,7 @@ internal sealed partial class StoreNode(
         }
         catch (CorruptStorageException damage) when (!options.Server.NodesReturn)
         {
-            options.Repairing?.Invoke(damage);
+            options.Repairing?.Invoke(options.Server.Replica.Raft.Id, damage);
             LogRepaired(log, await RepairAsync(options, platform, damage, log));
             return await StartOnceAsync();
         }
@@ -122,20 +125,13 @@ internal sealed partial class StoreNode(
                         platform, clerk with { Incarnation = () => incarnation }, self, founding);
                 });
         }
-        catch (LoneMemberException alone)
+        catch (LoneMemberException)
         {
-            var advice = server.KeyValue.Class is null ? MemberAdvice.ForEtcd : MemberAdvice.ForClass;
-            throw new IOException(
-                $"{options.Directory}: {damage.Message}. The node cannot repair itself, because {alone.Message}. To "
-                    + $"keep what is whole before the damage, {advice.Recover}. Or restore a backup.",
-                alone);
+            throw await new DamagedMember(options, platform, damage).RefusalWhenAloneAsync(self.Id);
         }
         catch (Exception failure) when (failure is IOException or ClerkException)
         {
-            throw new IOException(
-                $"{options.Directory}: {damage.Message}. The other members could not replace the data: "
-                    + failure.Message,
-                failure);
+            throw new DamagedMember(options, platform, damage).RefusalAfter(failure);
         }
     }
 

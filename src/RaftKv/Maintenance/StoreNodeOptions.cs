@@ -24,8 +24,8 @@ internal sealed record StoreNodeOptions(KvServerOptions Server, string Directory
     /// </summary>
     public MemberPlan? Plan { get; init; }
 
-    /// <summary>Called before the node asks the other members to replace its damaged data.</summary>
-    public Action<IOException>? Repairing { get; init; }
+    /// <summary>Called with the node's id before it asks the other members to replace its damaged data.</summary>
+    public Action<NodeId, IOException>? Repairing { get; init; }
 
     /// <summary>Creates an observer for the replica of a group.</summary>
     public Func<GroupId, KvStateMachine, ReplicaObserver>? Observer { get; init; }

@@ -16,6 +16,9 @@ namespace RaftKv.Maintenance;
 /// </remarks>
 internal sealed class StoreSalvage
 {
+    /// <summary>The beginning of every <see cref="CopyPrefix"/>.</summary>
+    public const string DamagedPrefix = "damaged-";
+
     private readonly KvServerOptions _options;
     private readonly IDisk _disk;
     private readonly SnapshotId _snapshot;
@@ -42,7 +45,7 @@ internal sealed class StoreSalvage
         : $"No entry after {Kept.LastIndex} is readable. If there were any, they are lost.";
 
     /// <summary>The beginning of the names under which the damaged files stay in the directory.</summary>
-    public string CopyPrefix => $"damaged-{First.Index}-";
+    public string CopyPrefix => $"{DamagedPrefix}{First.Index}-";
 
     /// <summary>The first snapshot of the new cluster.</summary>
     private SnapshotId First => new(_log.HighestIndex.Next, _log.HighestTerm.Next);
@@ -60,7 +63,7 @@ internal sealed class StoreSalvage
         var names = await disk.ListAsync();
         var snapshot = NewestSnapshotIn(names);
         var log = await DamagedLog.ReadAsync(disk, new StorageIdentity(options.ClusterId, self), snapshot);
-        if (await LayoutFile.ReadAsync(disk) > 0 || !log.IsOfOneGroup || log.NeedsLaterSnapshot)
+        if (await LayoutFile.ReadAsync(disk) > 0 || log.HasOtherGroups || log.NeedsLaterSnapshot)
             return null;
         var inSnapshot = await ReadSnapshotAsync(disk, snapshot, state: null);
         var reader = new KvStateMachine(new KvOptions { Class = options.KeyValue.Class });
@@ -77,8 +80,24 @@ internal sealed class StoreSalvage
     public static IOException RefusalOf(CorruptStorageException damage) => new(
         $"{damage.Message}. Nothing has changed. A damaged log can be recovered only if the node has its snapshot and "
             + "no shards, and the part before the damage names it as the only voter. Recover another member, or "
-            + "restore a backup.",
+            + "restore a backup into new directories. Without shards, a snapshot file of a member can serve as one.",
         damage);
+
+    /// <summary>Reads from the state that the new cluster gets, and changes nothing.</summary>
+    /// <exception cref="IOException">The disk fails.</exception>
+    public async Task<T> ReadKeptAsync<T>(Func<KvStateMachine, T> read)
+    {
+        var store = new KvStateMachine(_options.KeyValue);
+        try
+        {
+            await LoadAsync(store);
+            return read(store);
+        }
+        finally
+        {
+            store.Close();
+        }
+    }
 
     /// <summary>Makes the node the only member of a new cluster. If it is interrupted, salvage again.</summary>
     /// <param name="entropy">Creates the new cluster's fingerprint.</param>
@@ -142,6 +161,12 @@ internal sealed class StoreSalvage
                 SnapshotHeader.FileName(GroupId.First, new(index, default)), $"snapshot {id} builds on it");
     }
 
+    private async Task LoadAsync(KvStateMachine store)
+    {
+        await ReadSnapshotAsync(_disk, _snapshot, store);
+        StoredState.Apply(_log.Entries, store);
+    }
+
     private async Task CopyAsync(string name)
     {
         var bytes = await StorageInspection.ReadAsync(_disk, name);
@@ -161,8 +186,7 @@ internal sealed class StoreSalvage
         var store = new KvStateMachine(_options.KeyValue);
         try
         {
-            await ReadSnapshotAsync(_disk, _snapshot, store);
-            StoredState.Apply(_log.Entries, store);
+            await LoadAsync(store);
             store.BumpRevision(revisionBump);
             using var files = new OpenDisk(_disk);
             using var cut = new ReplicaCut(new Configuration([self], HighestId, founding), store.Cut());

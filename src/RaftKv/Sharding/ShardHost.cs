@@ -143,7 +143,7 @@ public sealed partial class ShardHost : IDisposable
 
     internal void Fail(Exception fault)
     {
-        if (!_isStopped)
+        if (!_isStopped && !LostFileException.IsCauseOf(fault))
             Failed?.Invoke(fault);
     }
 
@@ -195,6 +195,8 @@ public sealed partial class ShardHost : IDisposable
             for (var shard = 1; shard <= Map?.Shards.Count && !_isStopped; shard++)
                 ReplicaOf(shard).Follow(Map);
             ShareMemory();
+            if (Map is { Nodes.Count: 1 })
+                Node.ProposeIncarnationIfAlone();
             await Task.Delay(_interval, Node.Time);
         }
     }

@@ -7,7 +7,7 @@ namespace RaftKv.Storage;
 /// A node's directory that moves old segments and snapshots into a folder instead of deleting them. So the history
 /// costs no write. A failure of the folder only leaves a gap, and the history gives way when the disk is nearly full.
 /// </summary>
-internal sealed partial class KeptHistory : IDisk
+internal sealed partial class KeptHistory : IDisk, ILossDetector
 {
     /// <summary>The disk keeps room for this many new files, so that a state can grow between two snapshots.</summary>
     private const int ReservedFiles = 4;
@@ -71,6 +71,9 @@ internal sealed partial class KeptHistory : IDisk
     }
 
     public ValueTask FlushDirectoryAsync() => _disk.FlushDirectoryAsync();
+
+    public ValueTask<string?> FindLostAsync(IReadOnlyList<(string Name, long Bytes)> files) =>
+        _disk is ILossDetector detector ? detector.FindLostAsync(files) : default;
 
     /// <summary>Only a compaction deletes the oldest of several segments. Others are unused or damaged.</summary>
     private async ValueTask<bool> IsWorthKeepingAsync(string name)

@@ -7,7 +7,7 @@ namespace RaftKv.Storage;
 /// <summary>
 /// Reads the segments of a log in order, checks the tail of the last one and prepares it for appending.
 /// </summary>
-internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
+internal sealed class LogRecovery(IDisk disk, StorageIdentity identity, StopFile stop = default)
 {
     private uint _segmentChecksum;
     private bool _isClosed;
@@ -26,6 +26,9 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
 
     /// <summary>The checksum of the last batch's header.</summary>
     public uint LastChecksum { get; private set; }
+
+    /// <inheritdoc cref="StorageOptions.TailCut"/>
+    public Action<string>? TailCut { get; init; }
 
     /// <summary>Replays the segments in order of their sequence numbers. There must be at least one.</summary>
     /// <returns>The last segment. Its torn tail is cut, and the rest is durable.</returns>
@@ -62,7 +65,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         // A damaged length may have skipped all batches. Then the segment counts as used, and reading it fails.
         var header = new byte[headerBytes];
         await file.ReadAsync(0, header);
-        if (!SegmentHeader.IsIntact(header))
+        if (!SegmentHeader.IsIntact(header) || stop.HasUsed(SegmentHeader.ChecksumOf(header)))
             return false;
 
         // A power loss may undo the deletion, and bring back a torn header that only the cache has lost.
@@ -105,6 +108,8 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
             throw ReasonToRefuse(bytes.Span) is { } reason
                 ? new CorruptStorageException(name, _offset, reason)
                 : new CorruptStorageException(firstName, 0, gap);
+        if (stop.ReasonToRefuse(_segmentChecksum, LastBatch) is { } tooShort)
+            throw new CorruptStorageException(name, _offset, tooShort);
         Moments.Reach(Moment.TailCut);
         await CutTailAsync(name, file, bytes, end);
         return new SegmentWriter(file, bytes.Length, _segmentChecksum, _offset);
@@ -193,6 +198,8 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity)
         {
             if (!_isClosed && ReasonToRefuse(bytes.Span) is { } reason)
                 throw new CorruptStorageException(name, _offset, reason);
+            if (!_isClosed)
+                TailCut?.Invoke($"{end - _offset} bytes of batch {LastBatch + 1}, at offset {_offset} of {name}");
             // If the next flush fails, the cache hides the tail from a later start. A header byte must warn it.
             if (!bytes.Span[(int)_offset..headerEnd].ContainsAnyExcept((byte)0))
                 file.Rewrite(_offset, new byte[] { 1 });

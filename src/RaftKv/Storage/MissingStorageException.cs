@@ -18,4 +18,13 @@ public sealed class MissingStorageException : IOException
         : base(message)
     {
     }
+
+    /// <summary>Creates the exception for a directory that shows an earlier life, and has no data.</summary>
+    /// <param name="replace">How to replace a member, as whole sentences.</param>
+    internal static MissingStorageException OfLostLog(
+        string replace = "To replace it, remove it from the cluster and add it again with a new id.") => new(
+        "A node has run in this directory, but its write-ahead log is missing. Does a job delete *.log? If the files "
+        + "were moved, put them back. If the other members have a leader, move the directory away, and replace this "
+        + $"member. {replace} Without a leader, stop no member that still runs before you have tried `raftkv snapshot "
+        + "save`. Then recover a member that has its data, or restore a backup into new directories.");
 }

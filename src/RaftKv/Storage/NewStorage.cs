@@ -14,6 +14,15 @@ internal static class NewStorage
     /// <summary>Whether these files are the data of a node.</summary>
     public static bool HasData(IReadOnlyList<string> names) => !names.Contains(Marker) && names.Any(IsData);
 
+    /// <summary>Whether a node has had a log among these files, and now has neither that nor a snapshot.</summary>
+    /// <remarks>The <see cref="LayoutFile"/> proves nothing: a node that joins writes it before its log.</remarks>
+    public static bool HasLostLog(IReadOnlyList<string> names) =>
+        !names.Contains(Marker) && !names.Any(IsData) && names.Any(IsWrittenAfterLog);
+
+    /// <summary>Whether a file is a segment or a snapshot.</summary>
+    public static bool IsData(string name) =>
+        SegmentHeader.TryParseName(name, out _) || SnapshotHeader.TryParseName(name, out _, out _);
+
     /// <exception cref="MissingStorageException">A crash has interrupted <see cref="CreateAsync"/>.</exception>
     public static void RequireFinished(IReadOnlyList<string> names)
     {
@@ -54,8 +63,7 @@ internal static class NewStorage
         await DeleteMarkerAsync(disk);
     }
 
-    private static bool IsData(string name) =>
-        SegmentHeader.TryParseName(name, out _) || SnapshotHeader.TryParseName(name, out _, out _);
+    private static bool IsWrittenAfterLog(string name) => name is IncarnationFile.Name or StopFile.Name;
 
     private static async Task TakeBackAsync(IDisk disk)
     {
@@ -74,7 +82,7 @@ internal static class NewStorage
     {
         var names = await disk.ListAsync();
         await TemporaryFiles.DeleteAsync(disk, names);
-        foreach (var name in names.Where(name => IsData(name) || name is LayoutFile.Name or IncarnationFile.Name))
+        foreach (var name in names.Where(name => IsData(name) || IsWrittenAfterLog(name) || name is LayoutFile.Name))
             await disk.DeleteAsync(name);
         await disk.FlushDirectoryAsync();
     }

@@ -192,6 +192,9 @@ internal sealed class NodeStorage : IDisposable
         }
     }
 
+    /// <summary>Writes the <see cref="StopFile"/>. Call it when no group acknowledges anything any more.</summary>
+    public Task RecordStopAsync() => _log.DurableEnd.WriteAsync(_disk);
+
     /// <inheritdoc cref="DeferredDeletions.RetryAsync"/>
     public async Task RetryDeletionsAsync() => await Watch(async () =>
     {
@@ -245,13 +248,21 @@ internal sealed class NodeStorage : IDisposable
             throw CorruptStorageException.Missing(
                 SegmentHeader.FileName(1), "there are snapshots but no log, so term and vote are lost");
         if (segments.Count == 0 && !isNew)
-            throw new MissingStorageException();
+            throw NewStorage.HasLostLog(names) ? MissingStorageException.OfLostLog() : new MissingStorageException();
+        // A new log may get the same header as the lost one.
+        if (segments.Count == 0 && names.Contains(StopFile.Name))
+        {
+            await open.DeleteAsync(StopFile.Name);
+            await open.FlushDirectoryAsync();
+        }
+
+        var stop = await StopFile.ReadAsync(open, names);
         var deletions = new DeferredDeletions(open);
         WriteAheadLog log;
         SortedDictionary<GroupId, LogReplay> groups;
         try
         {
-            (log, groups) = await WriteAheadLog.OpenAsync(deletions, options, identity, segments);
+            (log, groups) = await WriteAheadLog.OpenAsync(deletions, options, identity, segments, stop);
         }
         catch (FirstReleaseLogException)
         {

@@ -46,6 +46,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
         _appendedToken = write.Token;
     }
 
+    /// <inheritdoc cref="StorageOptions.SnapshotChunkBytes"/>
+    public int ChunkBytes => node.Options.SnapshotChunkBytes;
+
     /// <summary>The snapshot to which the durable log refers.</summary>
     public SnapshotId SnapshotInForce => log.Durable.Snapshot;
 

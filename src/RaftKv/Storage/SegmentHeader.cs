@@ -47,12 +47,15 @@ internal sealed record SegmentHeader(
     /// <summary>The length that an intact header gives for its file.</summary>
     public static long FileLengthOf(ReadOnlySpan<byte> segment) => Read(segment[16..], 2)[1];
 
+    /// <summary>The checksum that a header has stored.</summary>
+    public static uint ChecksumOf(ReadOnlySpan<byte> segment) => BinaryPrimitives.ReadUInt32LittleEndian(segment[8..]);
+
     /// <summary>Whether the beginning of a segment has a header with the right checksum.</summary>
     public static bool IsIntact(ReadOnlySpan<byte> segment)
     {
         var headerBytes = LengthOf(segment);
         return headerBytes <= segment.Length
-            && BinaryPrimitives.ReadUInt32LittleEndian(segment[8..]) == Crc32C.Append(0, segment[12..headerBytes]);
+            && ChecksumOf(segment) == Crc32C.Append(0, segment[12..headerBytes]);
     }
 
     /// <summary>The length of a header with this number of groups.</summary>
@@ -136,7 +139,7 @@ internal sealed record SegmentHeader(
     {
         if (segment.Length < SectorBytes || BinaryPrimitives.ReadUInt64LittleEndian(segment) != Magic)
             throw new CorruptStorageException(name, 0, "the file is not a log segment");
-        checksum = BinaryPrimitives.ReadUInt32LittleEndian(segment[8..]);
+        checksum = ChecksumOf(segment);
         var headerBytes = LengthOf(segment);
         var isIntact = IsIntact(segment);
         // Another version may have the length at another place.

@@ -7,6 +7,9 @@ internal sealed class SegmentWriter(IDiskFile file, long length, uint checksum, 
 {
     private long _offset = offset;
 
+    /// <summary>The checksum of the segment's header.</summary>
+    public uint Checksum => checksum;
+
     /// <summary>Whether the next segment will be needed soon.</summary>
     public bool IsHalfFull => _offset > length / 2;
 

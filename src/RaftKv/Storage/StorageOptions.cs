@@ -25,6 +25,9 @@ public sealed record StorageOptions
     /// <summary>Lets a store's node keep its old segments and snapshots; <see langword="null"/>: none.</summary>
     internal HistoryOptions? History { get; init; }
 
+    /// <summary>Gets the description of a torn write that is about to be cut off.</summary>
+    internal Action<string>? TailCut { get; init; }
+
     /// <summary>Throws if a value is out of range.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The message names the option.</exception>
     public void Validate()

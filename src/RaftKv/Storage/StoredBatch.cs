@@ -26,4 +26,19 @@ internal readonly record struct StoredBatch(BatchHeader Header, uint Checksum, R
             (offset, last, previous) = (batch.End, batch.Number, checksum);
         }
     }
+
+    /// <summary>Like <see cref="ReadAll"/>, but goes on behind damage. So batches may be missing.</summary>
+    public static IEnumerable<StoredBatch> ReadSurviving(
+        ReadOnlyMemory<byte> segment, SegmentHeader header, uint segmentChecksum)
+    {
+        for (long offset = header.Bytes; offset < segment.Length; offset += BatchHeader.Alignment)
+        {
+            if (!BatchHeader.TryRead(segment.Span, offset, segmentChecksum, out var batch, out var checksum))
+                continue;
+            var body = segment.Slice((int)offset + BatchHeader.Bytes, batch.BodyBytes);
+            if (Crc32C.Append(0, body.Span) == batch.BodyChecksum)
+                yield return new StoredBatch(batch, checksum, body[..BatchHeader.Records(body.Span).Length]);
+            offset = batch.End - BatchHeader.Alignment;
+        }
+    }
 }

@@ -32,6 +32,7 @@ internal sealed class WriteAheadLog
     {
         (_disk, _options, _identity, _tail) = (disk, options, identity, tail);
         (_segments, _lastBatch, _lastChecksum) = (recovery.Segments, recovery.LastBatch, recovery.LastChecksum);
+        DurableEnd = new StopFile(tail.Checksum, _lastBatch);
         _filling = new Batch(options.Sizes.UnflushedBytes);
         _flushed = new Batch(options.Sizes.UnflushedBytes);
         foreach (var (id, replay) in recovery.Groups)
@@ -41,6 +42,9 @@ internal sealed class WriteAheadLog
     /// <summary>The first failure of a flush. After that, the content of the disk is unknown.</summary>
     public IOException? Failure { get; private set; }
 
+    /// <summary>The last batch that was flushed.</summary>
+    public StopFile DurableEnd { get; private set; }
+
     /// <summary>Whether <see cref="MaintainAsync"/> has work to do.</summary>
     public bool NeedsMaintenance => _segments.HasObsolete || NeedsBlank;
 
@@ -49,9 +53,10 @@ internal sealed class WriteAheadLog
     /// <summary>Opens the log in these segments, or creates a new log if there are none.</summary>
     /// <returns>The log and the groups that it contains.</returns>
     public static async Task<(WriteAheadLog Log, SortedDictionary<GroupId, LogReplay> Groups)> OpenAsync(
-        IDisk disk, StorageOptions options, StorageIdentity identity, IReadOnlyList<long> sequences)
+        IDisk disk, StorageOptions options, StorageIdentity identity, IReadOnlyList<long> sequences,
+        StopFile stop = default)
     {
-        var recovery = new LogRecovery(disk, identity);
+        var recovery = new LogRecovery(disk, identity, stop) { TailCut = options.TailCut };
         if (sequences.Count == 0)
         {
             recovery.Segments.Add(1);
@@ -158,6 +163,7 @@ internal sealed class WriteAheadLog
             throw;
         }
 
+        DurableEnd = new StopFile(_tail.Checksum, _lastBatch);
         foreach (var group in batch.Groups)
             group.Flushed(_segments);
         batch.Clear();

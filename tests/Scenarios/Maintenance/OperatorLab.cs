@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
@@ -25,20 +26,38 @@ internal sealed class OperatorLab
     private int _machines;
     private int _clients;
 
-    private OperatorLab(ulong seed, string directory) => (World, _directory) = (new SimWorld(seed), directory);
+    private OperatorLab(ulong seed, string directory)
+    {
+        (World, _directory) = (new SimWorld(seed), directory);
+        World.Log!.Logged += line =>
+        {
+            if (line.Level >= LogLevel.Warning)
+                Warnings.Add($"{line}");
+        };
+    }
+
+    /// <summary>The warnings and errors of all machines.</summary>
+    public List<string> Warnings { get; } = [];
+
+    public int SegmentBytes { get; set; } = 64 * 1024;
+
+    public int SnapshotEveryEntries { get; set; } = 20;
 
     public SimWorld World { get; }
 
     /// <summary>A directory that all machines can reach.</summary>
     public IDisk Backups => new PlainFiles(_directory, isReadOnly: false);
 
+    /// <summary>Whether <see cref="Save"/> has run.</summary>
+    public bool HasBackup => File.Exists(Path.Combine(_directory, "backup"));
+
     /// <summary>Runs a scenario over all seeds.</summary>
-    public static void Run(Action<OperatorLab> scenario, [CallerMemberName] string test = "") =>
+    public static void Run(Action<OperatorLab> scenario, [CallerMemberName] string test = "", ulong seeds = 3) =>
         ScenarioSeeds.ForEach(test, seed =>
         {
             using var directory = new TemporaryDirectory();
             scenario(new OperatorLab(seed, directory.Path));
-        });
+        }, seeds);
 
     public static Configuration MembersOf(IEnumerable<Machine> machines) => new(machines.Select(one => one.Member));
 
@@ -58,6 +77,48 @@ internal sealed class OperatorLab
 
     public static void Init(Machine machine, Configuration founders, int shards = 0) => machine.Run(platform =>
         RaftNode.FoundAsync(Cluster, machine.Member.Id, founders, machine.Options.Storage, platform.Disk, shards));
+
+    /// <summary>Lets a machine start with etcd's flags from now on.</summary>
+    public static void GiveFlags(Machine machine, IEnumerable<Machine> initial, bool isNew = true)
+    {
+        var founders = MemberPlan.Founders(initial.Select(one => (one.Address, ProfileOf(one))), token: "");
+        var id = founders.Members.First(member => member.Address == machine.Address).Id;
+        machine.Configure = options => options with
+        {
+            Plan = new MemberPlan(ProfileOf(machine), founders, isNew),
+            Server = options.Server with
+            {
+                Replica = options.Server.Replica with { Raft = options.Server.Replica.Raft with { Id = id } },
+            },
+        };
+
+        static MemberProfile ProfileOf(Machine one) => new(one.Address, UsesTls: false);
+    }
+
+    /// <summary>Like <see cref="Found"/>, with etcd's flags.</summary>
+    public Machine[] FoundWithFlags(int nodes)
+    {
+        Machine[] machines = [.. Enumerable.Range(1, nodes).Select(NewMachine)];
+        foreach (var machine in machines)
+        {
+            GiveFlags(machine, machines);
+            machine.Start(0, joins: false, []);
+        }
+
+        Sleep(5);
+        return machines;
+    }
+
+    /// <summary>Starts a machine with a new id and an empty directory, and makes it a voter.</summary>
+    public void Add(Machine[] members, Machine machine, int id)
+    {
+        machine.Id = id;
+        machine.Directory = $"data{id}";
+        machine.Configure = options => options;
+        machine.Serve(joins: true);
+        foreach (var kind in (MemberChangeKind[])[MemberChangeKind.AddLearner, MemberChangeKind.Promote])
+            Ask(members, async clerk => await clerk.ChangeMembersAsync([new(kind, new NodeId(id), machine.Address)]));
+    }
 
     public Machine NewMachine(int id)
     {
@@ -178,15 +239,15 @@ internal sealed class OperatorLab
 
     public void Await(string what, Func<bool> condition) => World.Await(what, condition);
 
-    private static KvServerOptions OptionsOf(Machine machine) => new()
+    private KvServerOptions OptionsOf(Machine machine) => new()
     {
         ClusterId = Cluster,
         Address = machine.Address,
-        Storage = new StorageOptions { SegmentBytes = 64 * 1024, SnapshotChunkBytes = 512 },
+        Storage = new StorageOptions { SegmentBytes = SegmentBytes, SnapshotChunkBytes = 512 },
         Replica = new ReplicaOptions
         {
             Raft = new RaftOptions { Id = machine.Member.Id },
-            SnapshotEveryEntries = 20,
+            SnapshotEveryEntries = SnapshotEveryEntries,
             SnapshotLogPercent = 0,
             TrailingEntries = 5,
         },

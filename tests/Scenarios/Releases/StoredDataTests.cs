@@ -79,6 +79,36 @@ public sealed class StoredDataTests : IDisposable
         });
     });
 
+    /// <summary>Two copies of one directory stand for two clusters that were founded with the same options.</summary>
+    [Theory]
+    [InlineData("34dd2e9-store", "127.0.0.1:36001")]
+    [InlineData("fdd79b6-etcd", "127.0.0.1:30380")]
+    [InlineData("fdd79b6-shards", "127.0.0.1:30390")]
+    public void Keep_deletes_only_the_own_backups_of_an_old_cluster(string data, string address) =>
+        Run(async platform =>
+    {
+        var backups = DiskOf(platform, new SimVolume());
+        var names = new BackupNames("raftkv", group: 0);
+        string[] days = [.. Enumerable.Range(0, 4).Select(day => names.At(DateTime.UnixEpoch.AddDays(day)))];
+        foreach (var ofCluster in days.Chunk(2))
+        {
+            var disk = DiskOf(platform, ReleasedData.Unpack(data).CopyTo("data/", new SimVolume()));
+            var options = new StoreNodeOptions(OptionsOf(1, address), "data", fault => Assert.Fail($"{fault}"));
+            var node = await StoreNode.StartAsync(options, platform with { Disk = disk });
+            await Task.Delay(TimeSpan.FromSeconds(5), platform.Time);
+            await using var clerk = Connect(platform, address);
+            foreach (var name in ofCluster)
+            {
+                await StoreBackup.SaveAsync(clerk, backups, name);
+                await names.DeleteOldAsync(backups, name, keep: 1);
+            }
+
+            await node.StopAsync();
+        }
+
+        Assert.Equal([days[1], days[3]], await backups.ListAsync());
+    });
+
     [Fact]
     public void The_store_of_779ffae_opens_with_its_history_and_lease() => Run(async platform =>
     {

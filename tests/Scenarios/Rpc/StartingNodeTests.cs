@@ -26,7 +26,7 @@ public sealed class StartingNodeTests : IDisposable
             file.SetLength(3000);
         using (var leftover = await disk.OpenAsync("half.tmp"))
             leftover.SetLength(500);
-        await disk.MeasureAsync();
+        await disk.MeasureAsync(await disk.ListAsync());
         using (var file = await disk.OpenAsync("log"))
             await file.ReadAsync(0, new byte[1000]);
 

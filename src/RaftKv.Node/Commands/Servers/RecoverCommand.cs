@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftKv.Consensus;
+using RaftKv.Etcd.Users;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
@@ -22,8 +23,9 @@ internal static class RecoverCommand
         """;
 
     private const string HowToSalvage = """
-        Nothing has changed. If you have a backup that is newer than this data, restore it instead. Otherwise run
-        the command again with --accept-data-loss.
+        Nothing has changed. If lost entries have added other members, and they work, replace this one instead.
+        If you have a backup that is newer than this data, restore it instead. Otherwise run the command again with
+        --accept-data-loss.
         """;
 
     public static Command Create()
@@ -65,7 +67,7 @@ internal static class RecoverCommand
             }
             catch (CorruptStorageException damage)
             {
-                if (!await node.SalvageAsync(parsed.GetValue(bump), agrees, found => ReviewSalvage(found, damage)))
+                if (!await node.SalvageAsync(parsed.GetValue(bump), agrees, found => ReviewAsync(found, damage)))
                     throw StoreSalvage.RefusalOf(damage);
             }
 
@@ -85,10 +87,11 @@ internal static class RecoverCommand
                 advice = agrees ? NextSteps(options, found) : string.Join(Environment.NewLine, Advice(options, found));
             }
 
-            void ReviewSalvage(StoreSalvage found, CorruptStorageException damage)
+            async Task ReviewAsync(StoreSalvage found, CorruptStorageException damage)
             {
-                foreach (var line in Describe(options, found, damage))
-                    output.WriteLine(line);
+                var users = await found.ReadKeptAsync(RestoredUsers.Of);
+                foreach (var line in Describe(options, found, damage).Append(SalvageWarning.Of(users.Enabled)))
+                    await output.WriteLineAsync(line);
                 if (parsed.GetValue(bump) < StoreBackup.DefaultRevisionBump)
                     throw new UsageException(
                         "Clients may have seen the revisions of lost entries, so nothing has changed. Leave out "
@@ -151,6 +154,8 @@ internal static class RecoverCommand
             yield return line;
         yield return "The new cluster keeps all these entries, committed or not. Later writes are lost, even if";
         yield return "clients were told that they succeeded.";
+        if (found.Shards == 0)
+            yield return "That includes changes of users and `auth enable`, so check them before clients connect.";
         foreach (var line in copies.SelectMany(copy => Omissions(copy.Shard, copy.Log.Unreadable)))
             yield return line;
     }

@@ -14,6 +14,10 @@ namespace RaftKv.Node.Commands;
 /// <summary><c>snapshot</c>: backs up a running cluster, and makes a new cluster from a backup.</summary>
 internal static class SnapshotCommand
 {
+    private const string LastCopyWarning =
+        "WARNING: Members have lost their files, and the rest is no majority. This backup has the newest state among "
+        + "the members that answer. It may lack writes if a member is down or was restarted. No old backup is deleted.";
+
     public static Command Create(ClientOptions options) => new("snapshot", "Back up a running cluster, and restore it.")
     {
         JsonOutput.Option(),
@@ -58,8 +62,11 @@ internal static class SnapshotCommand
                 BackupClaim.DeleteRemains(directory, names, DateTime.UtcNow);
             using var claim = isDirectory ? BackupClaim.Take(directory, names, DateTime.UtcNow) : null;
             var name = claim?.Name ?? Path.GetFileName(path);
-            await SaveAsync(options, parsed, directory, name, cancellationToken);
-            if (parsed.GetValue(keep) is not { } most)
+            var parts = await SaveAsync(options, parsed, directory, name, cancellationToken);
+            var isLastCopy = parts.Any(part => part.IsLastCopy);
+            if (isLastCopy)
+                await parsed.InvocationConfiguration.Error.WriteLineAsync(LastCopyWarning);
+            if (parsed.GetValue(keep) is not { } most || isLastCopy)
                 return ExitCode.Good;
             foreach (var unknown in await names.DeleteOldAsync(new PlainFiles(directory, isReadOnly: true), name, most))
                 await parsed.InvocationConfiguration.Error.WriteLineAsync(
@@ -130,6 +137,8 @@ internal static class SnapshotCommand
                         disablesAuth ? RestoredUsers.DisableAuthentication : null));
             }
 
+            if (founders.HasNotes && EtcdDirectory.KeepEtcdOut(options.DataDirectory) is { } unguarded)
+                await parsed.InvocationConfiguration.Error.WriteLineAsync(unguarded);
             if (disablesAuth)
                 await output.WriteLineAsync(
                     "Authentication is off: every client may do everything until `auth enable`.");
@@ -186,7 +195,7 @@ internal static class SnapshotCommand
             throw new UsageException($"The backup has shards, so ids in Members must be at most {ShardMap.MaxShards}.");
     }
 
-    private static async Task SaveAsync(
+    private static async Task<IReadOnlyList<SavedPart>> SaveAsync(
         ClientOptions options, ParseResult parsed, string directory, string name, CancellationToken cancellationToken)
     {
         var streams = parsed.InvocationConfiguration;
@@ -211,6 +220,7 @@ internal static class SnapshotCommand
         var path = Path.Combine(directory, name);
         JsonOutput.Print(
             parsed, BackupJson.OfSaved(path, parts), $"{path}: {parts.Sum(part => part.Bytes)} bytes, {content}");
+        return parts;
     }
 
     private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)

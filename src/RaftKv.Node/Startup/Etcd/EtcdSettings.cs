@@ -21,7 +21,7 @@ internal sealed class EtcdSettings
     {
         _flags = flags;
         var directory = flags.Given("data-dir") ?? $"{flags["name"]}.etcd";
-        RequireNoDataOfEtcd(directory);
+        EtcdDirectory.RequireNoDataOfEtcd(directory);
         var hasData = DataPaths.HasSegments(flags.Given("wal-dir") ?? DataPaths.Read(directory).Log);
         ClientListeners =
             [.. ListenUrls.Read(flags, "listen-client-urls").Union(ListenUrls.Read(flags, "listen-client-http-urls"))];
@@ -153,23 +153,6 @@ internal sealed class EtcdSettings
         return quota > 0 && quota < limits.MaxStoreBytes
             ? server with { KeyValue = server.KeyValue with { Limits = limits with { MaxStoreBytes = quota } } }
             : server;
-    }
-
-    private static void RequireNoDataOfEtcd(string directory)
-    {
-        // --wal-dir may name the place where etcd keeps its log by default.
-        var log = Path.Combine(directory, "member", "wal");
-        if ((Directory.Exists(log) && !File.Exists(Path.Combine(log, DataPaths.MarkName)))
-            || Directory.Exists(Path.Combine(directory, "member", "snap"))
-            || File.Exists(Path.Combine(directory, "snap", "db")))
-            throw new UsageException(
-            [
-                $"{directory} has the data of etcd, which RaftKv cannot open. Nothing was changed. To move it:",
-                "1. Stop the clients, and run `etcdctl snapshot save etcd.db` while etcd runs. Then stop etcd.",
-                "2. On each member, move the directory away, and run `raftkv snapshot restore etcd.db` with its "
-                    + "--data-dir, --name, --initial-cluster and --initial-advertise-peer-urls.",
-                "3. Start `raftkv etcd` on each member.",
-            ]);
     }
 
     private string AdvertisedUrls()

@@ -60,6 +60,10 @@ internal sealed record Promise(string Name, string Explanation)
         "a member that has lost its data does not start",
         "etcd's flags stay the same after a loss. So a member without data asks the others whether it has run.");
 
+    public static readonly Promise LostFiles = new(
+        "a node that loses its files says so",
+        "It withdraws from its cluster within seconds, keeps running for a backup, and leaves its other files alone.");
+
     public static readonly Promise Progress = new(
         "the operator's commands succeed", "When the faults have ended, each command ends, and the cluster works.");
 

@@ -22,6 +22,8 @@ internal sealed class CrashPoints(SimWorld world, Machine machine, KvServer serv
 
     public void Check()
     {
+        if (machine.LostLogIn == machine.Host.Generation)
+            return;
         var volume = machine.Disk.Volume;
         if (volume.NameChanges == _nameChanges || _checks == MostChecks)
             return;

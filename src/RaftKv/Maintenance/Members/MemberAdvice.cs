@@ -1,6 +1,6 @@
 namespace RaftKv.Maintenance;
 
-/// <summary>The settings and commands that the messages of a <see cref="BlankMember"/> name.</summary>
+/// <summary>The settings and commands that the messages about lost or damaged data name.</summary>
 /// <param name="Directory">The setting for the data directory.</param>
 /// <param name="Founders">The settings that all founders must share.</param>
 /// <param name="Replace">How to replace a member, as whole sentences.</param>
@@ -11,6 +11,12 @@ internal sealed record MemberAdvice(string Directory, string Founders, string Re
         "--data-dir", "--initial-cluster or --initial-cluster-token",
         "To replace it, run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that "
         + "this prints.",
+        "run `raftkv recover`");
+
+    public static MemberAdvice ForServe { get; } = new(
+        "DataDirectory", "value of Members",
+        "To replace it, run `raftkv client member remove`, start it with a new id and `serve --join`, and run "
+        + "`raftkv client member add`.",
         "run `raftkv recover`");
 
     public static MemberAdvice ForClass { get; } = new(

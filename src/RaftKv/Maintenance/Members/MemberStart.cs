@@ -22,7 +22,7 @@ internal static class MemberStart
             NewStorage.RequireFinished(names);
         if (NewStorage.HasData(names))
         {
-            var owner = await ReadOwnerAsync(platform.Disk);
+            var owner = await FindOwnerAsync(options, platform);
             options = As(options, plan.IsOfClass ? server : server with { ClusterId = owner.ClusterId }, owner.Node);
             // Members that have lost their data must not take this one for absent while it reads.
             using var listener = new BlankServer(options.Server, platform) { HasSeenCluster = true };
@@ -37,9 +37,15 @@ internal static class MemberStart
             return await OpenAsync(options with { Server = options.Server with { Address = address } }, platform);
         }
 
+        // Other founders must not count on this member, so it does not even listen.
+        if (plan.IsNew && NewStorage.HasLostLog(names))
+            throw MissingStorageException.OfLostLog(plan.Advice.Replace);
         var (id, founders) = await new BlankMember(plan, server, platform, log).DecideAsync();
         if (founders is not null)
         {
+            // An interrupted founding leaves its marker, so without one the layout is from an earlier life.
+            if (names.Contains(LayoutFile.Name) && !names.Contains(NewStorage.Marker))
+                throw MissingStorageException.OfLostLog(plan.Advice.Replace);
             plan.Addresses.Learn(founders, LogIndex.Zero);
             await RaftNode.FoundAsync(server.ClusterId, id, founders, server.Storage, platform.Disk);
         }
@@ -64,6 +70,20 @@ internal static class MemberStart
         // The flags may be years old. Their addresses help with a repair, but their ids mean nothing.
         Members = [.. options.Plan!.Initial.Members.Select(member => member with { Id = NodeId.None })],
     };
+
+    private static async Task<StorageIdentity> FindOwnerAsync(StoreNodeOptions options, NodePlatform platform)
+    {
+        try
+        {
+            return await ReadOwnerAsync(platform.Disk);
+        }
+        catch (CorruptStorageException damage)
+        {
+            // The start finds the damage again, and repairs it.
+            var id = await new DamagedMember(options, platform, damage).AskForIdAsync(options.Plan!);
+            return new StorageIdentity(options.Server.ClusterId, id);
+        }
+    }
 
     private static async Task<StorageIdentity> ReadOwnerAsync(IDisk disk)
     {

@@ -273,8 +273,16 @@ public sealed class KvServer : IDisposable
         var since = Node.Time.GetTimestamp();
         while (Replica.HasWaiting && Node.Time.GetElapsedTime(since) < ElectionTimeout)
             await Task.Delay(ElectionTimeout / 20, Node.Time);
-        if (!_isAlone)
+        if (_isAlone)
+        {
+            Replica.Dispose();
+            await Node.Files.RecordStopAsync(Node.Health.LongestWait);
+        }
+        else
+        {
             await Node.StopGroupAsync(Group);
+        }
+
         Dispose();
     }
 

@@ -40,6 +40,12 @@ internal sealed class AdministrationService(
             return;
         }
 
+        if (refusal is null && request is SnapshotRequest wanted && CanNeverServe(replica, wanted))
+        {
+            reply.Reject("This server has lost its files, so its state may be outdated.");
+            return;
+        }
+
         // A transfer outlasts this server's leadership, and has a deadline of its own.
         reply.Progress = () => request is TransferRequest ? RequestState.Advancing : RequestStates.At(replica);
         // A client asks for many pieces at once. They take memory only as fast as it reads them.
@@ -66,6 +72,10 @@ internal sealed class AdministrationService(
             Audit(client, $"{request}", answer, isDenied: refusal is not null);
         reply.Send(answer);
     }
+
+    /// <summary>A withdrawn replica passes no read barrier, and gets no further entries.</summary>
+    private static bool CanNeverServe(IReplica replica, SnapshotRequest request) => replica.Raft.IsWithdrawn
+        && (request.IsFirst || request.Snapshot.Index > replica.Applied || replica.State.IsRestoring);
 
     private KvReply? RefusalOf(RpcReply caller)
     {
@@ -210,6 +220,7 @@ internal sealed class AdministrationService(
             Faults = node.Health.Faults,
             Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,
+            HasLostFiles = raft.IsWithdrawn,
             Incarnation = node.Incarnation,
             Refused = node.RefusedServers.Latest,
             Followers =

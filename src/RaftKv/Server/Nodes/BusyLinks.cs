@@ -28,6 +28,8 @@ internal sealed class BusyLinks(
             || time.GetTimestamp() < traffic.NextArrivalReportAt || !groups.TryGetValue(group, out var replica))
             return;
         var raft = replica.Raft;
+        if (raft.IsWithdrawn)
+            return;
         traffic.NextArrivalReportAt = Deadline.After(time, raft.Options.HeartbeatInterval / 2);
         var isOfLeader = MessageCodec.PeekSender(begun.Body) == (raft.Leader, raft.Term);
         var report = new ArrivalReport(group, isOfLeader ? raft.Term : Term.Zero);

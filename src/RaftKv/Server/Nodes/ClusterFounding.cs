@@ -12,7 +12,10 @@ internal static class ClusterFounding
         string clusterId, NodeId self, Configuration founders, StorageOptions storage, IDisk disk, int shards)
     {
         var start = FirstStart.Founds(founders);
-        if (NewStorage.HasData(await disk.ListAsync()))
+        var names = await disk.ListAsync();
+        if (NewStorage.HasLostLog(names))
+            throw MissingStorageException.OfLostLog();
+        if (NewStorage.HasData(names))
         {
             using var existing = await NodeStorage.OpenAsync(disk, storage, new(clusterId, self), isNew: true);
             await FoundGroupsAsync(existing);

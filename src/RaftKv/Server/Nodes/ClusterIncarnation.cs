@@ -44,7 +44,9 @@ internal sealed partial class ClusterIncarnation
     private readonly byte[] _ownProposal;
     private readonly LogIndex _origin;
     private readonly HashSet<NodeId> _followersWithoutId = [];
+    private readonly bool _hasShards;
     private Term _followersTerm;
+    private Term _loneProposalTerm;
     private IncarnationFile _stored;
     private bool _isSaving;
     private long _waitingSince;
@@ -61,9 +63,12 @@ internal sealed partial class ClusterIncarnation
     /// <param name="raft">The core of the first group. It has had no turn yet.</param>
     /// <param name="replica">The replica of that group.</param>
     /// <param name="platform">The node's directory, clock and random numbers.</param>
+    /// <param name="hasShards">Whether the store may have nodes outside the first group.</param>
     public ClusterIncarnation(
-        IncarnationFile stored, NodeIdentity identity, Raft raft, IReplicaLoop replica, NodePlatform platform)
+        IncarnationFile stored, NodeIdentity identity, Raft raft, IReplicaLoop replica, NodePlatform platform,
+        bool hasShards)
     {
+        _hasShards = hasShards;
         _stored = stored;
         _identity = identity;
         _raft = raft;
@@ -95,6 +100,8 @@ internal sealed partial class ClusterIncarnation
     /// <returns>Whether the replica may apply the entry now.</returns>
     public bool MayApply(in LogEntry committed)
     {
+        if (committed.Kind != EntryKind.Command && !_hasShards)
+            ProposeIfAlone();
         var id = IncarnationProposals.IncarnationIn(committed);
         if (id != 0 && Id == 0)
             Bind(id);
@@ -113,6 +120,20 @@ internal sealed partial class ClusterIncarnation
     {
         if (_idOfSnapshot != 0 && Id == 0 && _proposals.Find().Incarnation == 0)
             Bind(_idOfSnapshot);
+    }
+
+    /// <summary>
+    /// Gives an incarnation to a lone node that an older release has founded. It gets no message that could lead to
+    /// <see cref="ProposeLate"/>. The backups of a restored cluster have an origin already, which must not change.
+    /// </summary>
+    public void ProposeIfAlone()
+    {
+        if (Id != 0 || _raft.Role != Role.Leader || _loneProposalTerm == _raft.Term)
+            return;
+        if (_raft.Configuration is not { Members.Count: 1, IsRestored: false } || _proposals.Find().Incarnation != 0)
+            return;
+        _loneProposalTerm = _raft.Term;
+        _replica.Enqueue(Input.Mark(_ownProposal));
     }
 
     /// <summary>Decides about a message, before the replica sees it.</summary>

@@ -23,9 +23,9 @@ internal sealed class MeteredDisk(IDisk disk) : IDisk
     public (Histogram<double> Seconds, TimeProvider Time)? SnapshotFlushes { get; set; }
 
     /// <summary>Sets <see cref="BytesToRead"/>.</summary>
-    public async ValueTask MeasureAsync()
+    public async ValueTask MeasureAsync(IReadOnlyList<string> names)
     {
-        foreach (var name in await disk.ListAsync())
+        foreach (var name in names)
         {
             if (name.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal))
                 continue;

@@ -22,15 +22,13 @@ public sealed class RaftNode : IDisposable
     // ClusterIncarnation and PeerAdmission keep strangers out. AdministrationService answers the operator.
     private readonly RaftNodeOptions _options;
     private readonly NodePlatform _platform;
-    private readonly MeteredDisk _disk;
-    private readonly OpenDisk _openDisk;
+    private readonly OutageWarnings _outages;
     private readonly Dictionary<GroupId, IReplica> _groups = [];
     private readonly Dictionary<GroupId, Task> _stopping = [];
     private readonly TurnMemory _turnMemory = new();
     private readonly NodeIdentity _identity;
     private readonly PeerAdmission _peers;
     private Task<NodeStorage>? _storage;
-    private DeletionRetries? _deletionRetries;
     private LeaderBalance? _balance;
     private ClusterIncarnation? _incarnation;
     private bool _disposed;
@@ -41,8 +39,8 @@ public sealed class RaftNode : IDisposable
     public RaftNode(RaftNodeOptions options, NodePlatform platform)
     {
         options.Validate();
-        (_options, _disk) = (options, new MeteredDisk(platform.Disk));
-        (_platform, _openDisk) = (platform, new OpenDisk(_disk));
+        (_options, _platform) = (options, platform);
+        Files = new NodeDirectory(options, platform, () => Groups.Select(Find).OfType<IReplica>());
         _identity = new NodeIdentity(_groups.Values);
         _peers = new PeerAdmission(options, _groups.Values);
         Memory = options.Memory ?? new MemoryAccount();
@@ -71,6 +69,7 @@ public sealed class RaftNode : IDisposable
         };
         Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);
+        _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
         Audit = new AuditLog(platform);
@@ -104,7 +103,9 @@ public sealed class RaftNode : IDisposable
     internal TimeProvider Time => _platform.Time;
 
     /// <summary>The node's directory. It fails when the node has stopped.</summary>
-    internal IDisk Disk => _openDisk;
+    internal IDisk Disk => Files.Disk;
+
+    internal NodeDirectory Files { get; }
 
     internal NodeLoop Loop => _platform.Loop;
 
@@ -123,7 +124,7 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>Receives the time of each flush of a snapshot.</summary>
     internal void TimeSnapshotFlushes(Histogram<double>? seconds) =>
-        _disk.SnapshotFlushes = seconds is null ? null : (seconds, Time);
+        Files.Meter.SnapshotFlushes = seconds is null ? null : (seconds, Time);
 
     internal NodeHealth Health { get; }
 
@@ -141,10 +142,10 @@ public sealed class RaftNode : IDisposable
     internal void NoteBackup() => LastBackupSeconds = Time.GetUtcNow().ToUnixTimeSeconds();
 
     /// <summary>How many bytes the node has written to its log and to snapshots.</summary>
-    internal (long Log, long Snapshots) BytesWritten => (_disk.LogBytesWritten, _disk.SnapshotBytesWritten);
+    internal (long Log, long Snapshots) BytesWritten => (Files.Meter.LogBytesWritten, Files.Meter.SnapshotBytesWritten);
 
     /// <summary>How much of its data a starting node has read, and the length of all of it.</summary>
-    internal (long Read, long All) StartProgress => (_disk.BytesRead, _disk.BytesToRead);
+    internal (long Read, long All) StartProgress => (Files.Meter.BytesRead, Files.Meter.BytesToRead);
 
     /// <summary>
     /// Founds a cluster. Call this once on each of the first members, before its first start. It writes the first
@@ -202,10 +203,10 @@ public sealed class RaftNode : IDisposable
             throw new InvalidOperationException($"{group} is running.");
         Links.LimitConnectTimeout(options.Raft.ElectionTimeout);
         Health.AllowFor(options.Raft.ElectionTimeout);
-        var storage = await OpenStorageAsync(options.FirstStart.IsAllowed);
+        var storage = await OpenStorageAsync(options.FirstStart);
         var stored = _options.StoredAs(group, options.Raft.Id);
         var keepsIncarnation = _options.KeepsIncarnation && group == GroupId.First;
-        var incarnation = keepsIncarnation ? await IncarnationFile.ReadAsync(_openDisk) : default;
+        var incarnation = keepsIncarnation ? await IncarnationFile.ReadAsync(Disk) : default;
         await _identity.BeforeStartAsync(storage, stored);
         var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
@@ -229,10 +230,12 @@ public sealed class RaftNode : IDisposable
 
         _groups.Add(group, replica);
         _identity.Started(replica);
+        Files.Guard(replica);
+        replica.Notices.Changed += () => _outages.Update(group, replica);
         if (keepsIncarnation)
         {
             _incarnation = new ClusterIncarnation(
-                incarnation, _identity, replica.Raft, replica, _platform with { Disk = _openDisk });
+                incarnation, _identity, replica.Raft, replica, _platform with { Disk = Disk }, _options.NodesReturn);
             replica.SnapshotInstalled += _incarnation.AdoptIdOfSnapshot;
         }
 
@@ -268,13 +271,13 @@ public sealed class RaftNode : IDisposable
         ObjectDisposedException.ThrowIf(_disposed, this);
         var stored = Find(group) is { } replica ? _options.StoredAs(group, replica.Raft.Id) : group;
         await StopGroupAsync(group);
-        await (await OpenStorageAsync(isNew: false)).DeleteGroupAsync(stored);
+        await (await OpenStorageAsync(FirstStart.Refused)).DeleteGroupAsync(stored);
     }
 
     /// <summary>The replicas whose data is on the disk, and which are not running.</summary>
     internal async Task<IReadOnlyList<(GroupId Group, NodeId Replica)>> FindStoppedAsync() =>
     [
-        .. (await OpenStorageAsync(isNew: false)).Unopened.Select(
+        .. (await OpenStorageAsync(FirstStart.Refused)).Unopened.Select(
             stored => _options.NodesReturn ? ReplicaId.FromStored(stored, _options.Id) : (stored, _options.Id)),
     ];
 
@@ -291,13 +294,15 @@ public sealed class RaftNode : IDisposable
         Links.Dispose();
         Health.Dispose();
         Heap.Dispose();
-        _deletionRetries?.Dispose();
-        // The node may still be opening its storage. That ends now, too, so that a new node can use the directory.
-        _openDisk.Dispose();
+        _outages.Dispose();
+        Files.Dispose();
     }
 
     /// <summary>The replica of a group; <see langword="null"/> if it is not running.</summary>
     internal IReplica? Find(GroupId group) => _groups.GetValueOrDefault(group);
+
+    /// <inheritdoc cref="ClusterIncarnation.ProposeIfAlone"/>
+    internal void ProposeIncarnationIfAlone() => _incarnation?.ProposeIfAlone();
 
     /// <summary>Registers a service for all groups.</summary>
     internal void Register(ServiceId service, IRpcService handler) =>
@@ -326,29 +331,17 @@ public sealed class RaftNode : IDisposable
         _stopping.Remove(group);
     }
 
-    private async Task<NodeStorage> OpenStorageAsync(bool isNew)
+    private async Task<NodeStorage> OpenStorageAsync(FirstStart firstStart)
     {
         _storage ??= OpenAsync();
         return await _storage;
 
         async Task<NodeStorage> OpenAsync()
         {
-            await _disk.MeasureAsync();
-            var storage = await NodeStorage.OpenAsync(
-                _openDisk, _options.Storage, new(_options.ClusterId, _options.Id), isNew);
-            var log = _platform.Logging.CreateLogger("RaftKv.Storage");
-            if (storage.WasConverted)
-                UpgradeLog.Converted(log);
-            _deletionRetries = new DeletionRetries(storage, Time, log, FailGroups);
+            var storage = await Files.OpenAsync(firstStart);
             _identity.Opened(storage);
             return storage;
         }
-    }
-
-    private void FailGroups(Exception fault)
-    {
-        foreach (var replica in Groups.Select(Find))
-            replica?.Fail(fault);
     }
 
     private string? Receive(GroupId group, in Message message, Hello sender, IncarnationStamp stamp)

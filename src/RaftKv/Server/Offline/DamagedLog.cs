@@ -1,4 +1,3 @@
-using RaftKv.Checksums;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Storage;
@@ -41,12 +40,8 @@ internal sealed class DamagedLog
     /// <summary>Whether the log refers to a later snapshot than the given one.</summary>
     public bool NeedsLaterSnapshot { get; private set; }
 
-    /// <summary>Whether a segment names the expected owner, and none has another group than the first.</summary>
-    public bool IsOfOneGroup => HasOwnSegment && !HasOtherGroups;
-
-    private bool HasOwnSegment { get; set; }
-
-    private bool HasOtherGroups { get; set; }
+    /// <summary>Whether a segment or a snapshot has another group than the first.</summary>
+    public bool HasOtherGroups { get; private set; }
 
     /// <summary>Reads the log, and changes nothing.</summary>
     /// <param name="disk">The node's directory.</param>
@@ -60,6 +55,8 @@ internal sealed class DamagedLog
         {
             if (SegmentHeader.TryParseName(name, out var sequence))
                 log.AddSegment(await StorageInspection.ReadAsync(disk, name), name, sequence, owner);
+            else if (SnapshotHeader.TryParseName(name, out var group, out _))
+                log.HasOtherGroups |= group != GroupId.First;
         }
 
         return log;
@@ -72,18 +69,10 @@ internal sealed class DamagedLog
         // The file may have lost its end.
         Array.Resize(ref segment, checked((int)SegmentHeader.FileLengthOf(segment)));
         var header = SegmentHeader.Decode(segment, name, sequence, owner, out var checksum);
-        HasOwnSegment = true;
         foreach (var (group, state) in header.Groups)
             Note(group, state.HardState.Term, state.Snapshot, state.LastIndex);
-        for (long offset = header.Bytes; offset < segment.Length; offset += BatchHeader.Alignment)
-        {
-            if (!BatchHeader.TryRead(segment, offset, checksum, out var batch, out _))
-                continue;
-            var body = segment.AsSpan((int)offset + BatchHeader.Bytes, batch.BodyBytes);
-            if (Crc32C.Append(0, body) == batch.BodyChecksum)
-                AddBatch(batch.Number, BatchHeader.Records(body));
-            offset = batch.End - BatchHeader.Alignment;
-        }
+        foreach (var batch in StoredBatch.ReadSurviving(segment, header, checksum))
+            AddBatch(batch.Header.Number, batch.Records.Span);
     }
 
     private void AddBatch(long number, ReadOnlySpan<byte> records)

@@ -71,7 +71,7 @@ public static class NodeRepair
     /// The newest members that the readable part of the data names. Entries and snapshots from before a reset of the
     /// log do not count: after a recovery, they belong to the old cluster.
     /// </summary>
-    private static async Task<Configuration> FindMembersAsync(IDisk disk)
+    internal static async Task<Configuration> FindMembersAsync(IDisk disk)
     {
         var inSnapshot = Found.None;
         var inLog = Found.None;
@@ -102,7 +102,7 @@ public static class NodeRepair
     {
         var header = SegmentHeader.Decode(
             segment, name, sequence, SegmentHeader.OwnerOf(segment, name), out var checksum);
-        foreach (var batch in StoredBatch.ReadAll(segment, header, checksum))
+        foreach (var batch in StoredBatch.ReadSurviving(segment, header, checksum))
         {
             var records = batch.Records.Span;
             while (RecordCodec.TryDecode(ref records, out var group, out var write))

@@ -19,12 +19,14 @@ public static class StorageInspection
     /// <exception cref="IOException">A file cannot be read.</exception>
     public static async IAsyncEnumerable<string> DescribeAsync(IDisk disk)
     {
-        foreach (var name in await disk.ListAsync())
+        var names = await disk.ListAsync();
+        var stop = await StopFile.ReadAsync(disk, names);
+        foreach (var name in names)
         {
             if (SegmentHeader.TryParseName(name, out var sequence))
             {
                 var bytes = await ReadAsync(disk, name);
-                foreach (var line in Describe(name, sequence, bytes))
+                foreach (var line in Describe(name, sequence, bytes, stop))
                     yield return line;
             }
             else if (SnapshotHeader.TryParseName(name, out var group, out var id))
@@ -57,7 +59,7 @@ public static class StorageInspection
         }
     }
 
-    private static IEnumerable<string> Describe(string name, long sequence, byte[] bytes)
+    private static IEnumerable<string> Describe(string name, long sequence, byte[] bytes, StopFile stop)
     {
         if (FirstReleaseLog.IsSegment(bytes))
         {
@@ -94,9 +96,12 @@ public static class StorageInspection
             (offset, number, previous) = (batch.Header.End, batch.Header.Number, batch.Checksum);
         }
 
-        if (!bytes.AsSpan((int)offset).ContainsAnyExcept((byte)0))
+        var isUnused = !bytes.AsSpan((int)offset).ContainsAnyExcept((byte)0);
+        var reason = isUnused ? null : TailRule.ReasonToRefuse(bytes, offset, segmentChecksum, number + 1, previous);
+        reason ??= stop.ReasonToRefuse(segmentChecksum, number);
+        if (isUnused && reason is null)
             yield break;
-        yield return TailRule.ReasonToRefuse(bytes, offset, segmentChecksum, number + 1, previous) is { } reason
+        yield return reason is not null
             ? $"  damaged at {offset}: {reason}"
             : $"  the write of batch {number + 1} at {offset} was interrupted; a start drops it";
     }

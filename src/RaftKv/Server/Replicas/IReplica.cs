@@ -20,6 +20,9 @@ internal interface IReplica : IDisposable
     /// <summary>The last entry that the state machine has applied.</summary>
     LogIndex Applied { get; }
 
+    /// <summary>Says whether the state can be used.</summary>
+    StateTracker State { get; }
+
     /// <summary>See <see cref="ServerStatus.Hashes"/>.</summary>
     IReadOnlyList<StateHash> StateHashes { get; }
 
@@ -43,6 +46,9 @@ internal interface IReplica : IDisposable
 
     /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>
     void Fail(Exception fault);
+
+    /// <summary>Leaves the cluster to the other members for good, and keeps the state readable.</summary>
+    void Withdraw();
 
     /// <summary>Waits for a read barrier; see <see cref="Replica{TResult}.ReadAsync"/>.</summary>
     Task<ReadOutcome> ReadAsync(bool byLease = false);

@@ -10,6 +10,8 @@ namespace RaftKv.Server;
 // snapshots, SnapshotTransfers moves them between members, and SnapshotInstaller restores them.
 public sealed partial class Replica<TResult>
 {
+    StateTracker IReplica.State => State;
+
     StateTracker IReplicaLoop.State => State;
 
     IReplicaOwner IReplicaLoop.Owner => Owner;
@@ -25,6 +27,8 @@ public sealed partial class Replica<TResult>
     void IReplica.LinkBusy(NodeId peer, Term term) => _inbox.Add(Input.LinkBusy(peer, term));
 
     void IReplica.Fail(Exception fault) => Fail(fault);
+
+    void IReplica.Withdraw() => _inbox.Withdraw(_raft);
 
     void IReplicaLoop.ScheduleTurn() => _inbox.ScheduleTurn();
 

@@ -297,7 +297,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>
     internal void Fail(Exception fault)
     {
-        if (_stopped)
+        if (_stopped || LostFileException.IsCauseOf(fault))
             return;
         _fault = $"the replica has stopped: {fault.Message.ReplaceLineEndings(" ")}";
         Notices.Failed(fault);

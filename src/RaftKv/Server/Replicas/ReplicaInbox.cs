@@ -15,6 +15,7 @@ internal sealed class ReplicaInbox : IDisposable
     private long _armedFor = long.MaxValue;
     private bool _isTurnScheduled;
     private bool _isClosed;
+    private bool _isWithdrawn;
 
     /// <param name="platform">The replica's platform.</param>
     /// <param name="memory">Has the lists for the inputs.</param>
@@ -30,7 +31,7 @@ internal sealed class ReplicaInbox : IDisposable
     /// <summary>Keeps an input for the next turn.</summary>
     public void Add(in Input input)
     {
-        if (_isClosed)
+        if (_isClosed || (_isWithdrawn && !IsOfCaller(input.Kind)))
             return;
         (_inputs ??= _memory.Take()).Add(input);
         ScheduleTurn();
@@ -71,12 +72,24 @@ internal sealed class ReplicaInbox : IDisposable
         _timer.Change(due, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>Withdraws the core, and drops all inputs but the requests of callers, which it refuses.</summary>
+    public void Withdraw(Raft raft)
+    {
+        raft.Withdraw();
+        _isWithdrawn = true;
+        _inputs?.RemoveAll(input => !IsOfCaller(input.Kind));
+        ScheduleTurn();
+    }
+
     /// <summary>Ends the turns, and drops later inputs.</summary>
     public void Dispose()
     {
         _isClosed = true;
         _timer.Dispose();
     }
+
+    private static bool IsOfCaller(InputKind kind) =>
+        kind is InputKind.Propose or InputKind.Read or InputKind.Transfer or InputKind.ChangeMembership;
 
     private void OnTimer()
     {

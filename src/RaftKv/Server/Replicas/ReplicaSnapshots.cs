@@ -26,6 +26,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
     private SnapshotId _lastCut = recovered;
     private long _clientReadAt;
+    private MemorySnapshot<TResult>? _inMemory;
 
     // The full snapshot that is being saved, and the sizes of the state and the log at its beginning.
     private (ReplicaCut Cut, long StateBytes, long LogBytes)? _fullSave;
@@ -118,6 +119,12 @@ internal sealed class ReplicaSnapshots<TResult>(
         var (snapshot, offset, _) = request;
         if (replica.IsStopped || replica.State.IsRestoring)
             return null;
+        if (raft.IsWithdrawn)
+        {
+            _inMemory ??= new(replica, raft, machine, persister.ChunkBytes);
+            return IsSaving ? null : await _inMemory.ReadAsync(snapshot, offset);
+        }
+
         if ((persister.NewestFullSnapshot?.Id.Index ?? LogIndex.Zero) < snapshot.Index)
         {
             // The snapshot goes to the disk first. Otherwise a slow client would keep the state frozen.
@@ -163,6 +170,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
     private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeFull = false, bool isOptional = false)
     {
+        if (raft.IsWithdrawn)
+            return;
         var wasSaving = IsSaving;
         IsSaving = true;
         Moments.Reach(Moment.SnapshotCut);

@@ -59,7 +59,7 @@ internal sealed class ReplicaStorage<TResult>(
     public void MoveLog()
     {
         MustMoveLog = false;
-        if (snapshots.IsSaving || !replica.State.IsConsistent)
+        if (snapshots.IsSaving || !replica.State.IsConsistent || raft.IsWithdrawn)
             return;
         var log = raft.Log;
         var entries = log.Slice(raft.Snapshot.Index.Next, movedBytes, out _);

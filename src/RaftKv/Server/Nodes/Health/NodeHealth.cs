@@ -69,7 +69,7 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
-        .. _rules.Select(rule => rule.Fault()).OfType<string>(),
+        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 
@@ -97,6 +97,8 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Checks whether the node is ready for writes. Causes come before their effects.</summary>
     public async Task<HealthReport> CheckAsync()
     {
+        if (_node.Files.Loss is { } loss)
+            return new HealthReport([new("data", loss)]);
         var disk = _disk.RunAsync();
         var replicas = new List<(string? Data, string? Read, string? Commit)>();
         foreach (var check in NeededReplicas().ConvertAll(replica => replica.CheckAsync()))

@@ -1,0 +1,69 @@
+using RaftKv.Hosting.Disk;
+using RaftKv.Storage;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>
+/// Keeps etcd and RaftKv out of each other's data directory. They take the same flags, and each would overlook the
+/// other's files and serve an empty store.
+/// </summary>
+internal static class EtcdDirectory
+{
+    private const string Explanation =
+        "This directory has the data of RaftKv. This file keeps etcd from serving an empty store here.\n"
+        + "To go back to etcd, save a snapshot, move the whole directory away, and restore the snapshot.\n";
+
+    /// <exception cref="UsageException">The directory has the data of etcd.</exception>
+    public static void RequireNoDataOfEtcd(string directory)
+    {
+        var member = Path.Combine(directory, "member");
+        // --wal-dir may name the place where etcd keeps its log by default.
+        string[] ofEtcd =
+        [
+            .. new[] { Path.Combine(member, "wal") }
+                .Where(log => Directory.Exists(log) && !File.Exists(Path.Combine(log, DataPaths.MarkName))),
+            .. new[] { Path.Combine(member, "snap") }.Where(Directory.Exists),
+            .. new[] { Path.Combine(directory, "snap", "db") }.Where(File.Exists),
+        ];
+        if (ofEtcd.Length == 0)
+            return;
+        var hasOwnData = File.Exists(Path.Combine(directory, LayoutFile.Name)) || DataPaths.HasSegments(directory);
+        throw new UsageException(hasOwnData ? AdviceForBoth(directory, ofEtcd) : AdviceForMove(directory));
+    }
+
+    /// <summary>Puts a plain file where etcd needs a directory.</summary>
+    /// <returns>A warning if that fails; otherwise <see langword="null"/>.</returns>
+    public static string? KeepEtcdOut(string directory)
+    {
+        var path = Path.Combine(directory, "member");
+        // --wal-dir may lie below that name.
+        if (Directory.Exists(path))
+            path = Path.Combine(path, "snap");
+        try
+        {
+            if (!File.Exists(path))
+                PrivateFiles.Replace(path, Explanation);
+            return null;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return $"Cannot write {path}, which keeps etcd from serving an empty store here: {failure.Message}";
+        }
+    }
+
+    private static string[] AdviceForBoth(string directory, string[] ofEtcd) =>
+    [
+        $"{directory} has two stores, of both RaftKv and etcd. Nothing was changed. If etcd was started here by "
+            + "mistake, it began empty, and has only the writes since then. Delete neither store.",
+        $"To go on with RaftKv's data, stop etcd, and move {string.Join(" and ", ofEtcd)} out of the directory.",
+    ];
+
+    private static string[] AdviceForMove(string directory) =>
+    [
+        $"{directory} has the data of etcd, which RaftKv cannot open. Nothing was changed. To move it:",
+        "1. Stop the clients, and run `etcdctl snapshot save etcd.db` while etcd runs. Then stop etcd.",
+        "2. On each member, move the directory away, and run `raftkv snapshot restore etcd.db` with its "
+            + "--data-dir, --name, --initial-cluster and --initial-advertise-peer-urls.",
+        "3. Start `raftkv etcd` on each member.",
+    ];
+}

@@ -1,0 +1,34 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// The newest state of a group that can elect no leader, because members have lost their files. A leader applies a
+/// write before it acknowledges it. So this state has every acknowledged write, if all members still run and answer.
+/// </summary>
+/// <param name="Server">The address of the member that has applied the most.</param>
+/// <param name="Applied">Its last applied entry.</param>
+internal sealed record LastCopy(string Server, LogIndex Applied)
+{
+    /// <summary>Asks the endpoints of a group's Clerk, and the members that they name.</summary>
+    /// <returns><see langword="null"/> if no member has lost its files, or if the rest is a majority.</returns>
+    public static async Task<LastCopy?> FindAsync(Clerk clerk, CancellationToken cancellationToken)
+    {
+        var answers = await EndpointCluster.AskAsync(clerk, clerk.Group, clerk.Endpoints, cancellationToken);
+        var named = answers.SelectMany(answer => answer.Status?.Configuration.Members ?? []);
+        string[] others = [.. named.Select(member => member.Address).Except(clerk.Endpoints)];
+        if (others.Length > 0)
+            answers.AddRange(await EndpointCluster.AskAsync(clerk, clerk.Group, others, cancellationToken));
+        if (!answers.Exists(HasLostFiles))
+            return null;
+        var (server, newest, _) = answers.MaxBy(answer => answer.Status?.Applied)!;
+        var hasMajority = newest!.Configuration.Reached(voter => CanVote(voter) ? 1 : 0) > 0;
+        return hasMajority || newest.Applied == LogIndex.Zero ? null : new LastCopy(server, newest.Applied);
+
+        bool CanVote(NodeId voter) => answers.Exists(
+            answer => answer.Status is { IsStarting: false } status && status.Id == voter && !HasLostFiles(answer));
+    }
+
+    public static bool HasLostFiles(ServerAnswer answer) => answer.Status is { HasLostFiles: true };
+}

@@ -1,0 +1,128 @@
+using System.Net;
+using RaftKv.Node.Commands;
+using RaftKv.Scenarios.Node;
+using Xunit;
+
+namespace RaftKv.Scenarios.Etcd;
+
+/// <summary>A real process of <c>raftkv etcd</c> says what has happened to its directory.</summary>
+[Collection(nameof(EtcdProcesses))]
+public sealed class SilenceTests : IDisposable
+{
+    private const string Root = "--user=root:secret";
+
+    private readonly TemporaryDirectory _directory = new();
+    private readonly int _port = LoopbackPorts.First(2);
+
+    private string Data => _directory.File("data");
+
+    private string Url => $"http://127.0.0.1:{_port}";
+
+    private string Peer => $"127.0.0.1:{_port + 1}";
+
+    private string[] Flags =>
+    [
+        $"--data-dir={Data}", $"--listen-client-urls={Url}", $"--advertise-client-urls={Url}",
+        $"--listen-peer-urls=http://{Peer}", $"--initial-advertise-peer-urls=http://{Peer}",
+        $"--initial-cluster=default=http://{Peer}",
+    ];
+
+    public void Dispose() => _directory.Dispose();
+
+    [EtcdctlFact]
+    public async Task A_member_without_its_log_stays_alive_for_both_kinds_of_backup()
+    {
+        using var member = await StartAsync();
+        await FillAsync();
+
+        Array.ForEach(Directory.GetFiles(Data, "*.log"), File.Delete);
+
+        await member.PrintsAsync("has lost its files");
+        using var http = new HttpClient();
+        using var ready = await http.GetAsync(new Uri($"{Url}/readyz"));
+        using var live = await http.GetAsync(new Uri($"{Url}/livez"));
+        Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK), (ready.StatusCode, live.StatusCode));
+        await AskAsync("snapshot", "save", _directory.File("etcd"), Root);
+        Assert.Contains("WARNING", await RunAsync("snapshot", "save", _directory.File("own"), "--endpoints", Peer));
+        foreach (var backup in (string[])["etcd", "own"])
+            Assert.Contains("authentication is on", await RunAsync("snapshot", "verify", _directory.File(backup)));
+    }
+
+    [EtcdctlFact]
+    public async Task A_salvage_and_the_next_start_say_that_authentication_is_off()
+    {
+        using (var member = await StartAsync())
+        {
+            await FillAsync();
+            await member.EndAsync();
+        }
+
+        var path = Directory.GetFiles(Data, "*.log").Single();
+        var log = await File.ReadAllBytesAsync(path);
+        log.AsSpan(log.AsSpan().IndexOf("marker"u8)).Clear();
+        await File.WriteAllBytesAsync(path, log);
+
+        var said = await RunAsync("recover", "--id=1", $"--member=1={Peer}", $"--data-directory={Data}",
+            "--accept-data-loss");
+
+        Assert.Contains("Authentication is OFF", said);
+        using var salvaged = await StartAsync();
+        await salvaged.PrintsAsync("Authentication is OFF");
+    }
+
+    [EtcdFact]
+    public async Task Etcd_does_not_start_in_the_directory_wherever_the_log_is()
+    {
+        foreach (var log in (string[][])[[], [$"--wal-dir={Data}/member/wal"]])
+        {
+            using (var member = await StartAsync(log))
+                await member.EndAsync();
+
+            using var etcd = new ProgramProcess(["etcd"], [.. Flags, .. log]);
+
+            Assert.NotEqual(0, await etcd.ExitCodeAsync());
+            using (var again = await StartAsync(log))
+                await again.EndAsync();
+            Directory.Delete(Data, recursive: true);
+        }
+    }
+
+    [Fact]
+    public async Task A_directory_with_both_stores_gets_no_advice_to_restore_that_of_etcd()
+    {
+        await RunAsync("init", "--id=1", $"--member=1={Peer}", $"--data-directory={Data}");
+        Directory.CreateDirectory(Path.Combine(Data, "member", "snap"));
+        using var error = new StringWriter();
+
+        var code = await NodeCommandLine.RunAsync(["etcd", .. Flags], TextWriter.Null, error);
+
+        Assert.Equal(ExitCode.Usage, code);
+        Assert.Contains("two stores", $"{error}");
+        Assert.DoesNotContain("restore", $"{error}");
+    }
+
+    private static async Task<string> RunAsync(params string[] arguments)
+    {
+        using var output = new StringWriter();
+        var code = await NodeCommandLine.RunAsync(arguments, output, output);
+        Assert.True(code == ExitCode.Good, $"{output}");
+        return $"{output}";
+    }
+
+    private async Task<ProgramProcess> StartAsync(params string[] more)
+    {
+        var member = new ProgramProcess(["etcd", .. Flags, .. more]);
+        await member.PrintsAsync("serves at");
+        return member;
+    }
+
+    private Task<string> AskAsync(params string[] arguments) =>
+        Etcdctl.RunAsync(Url, "", [.. arguments, "--command-timeout=60s", "--dial-timeout=30s"]);
+
+    private async Task FillAsync()
+    {
+        await AskAsync("put", "marker", "value");
+        await AskAsync("user", "add", "root:secret");
+        await AskAsync("auth", "enable");
+    }
+}
