@@ -5,7 +5,7 @@ namespace RaftKv.Client;
 /// <summary>
 /// The Clerk's channels: one per known server that it has used, and one for a leader that is not a known server.
 /// </summary>
-internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel> open) : IDisposable
+internal sealed class ChannelPool(KnownServers servers, LeaderCache leader, Func<string, IKvChannel> open) : IDisposable
 {
     private const int MostChosen = 64;
 
@@ -61,8 +61,7 @@ internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel>
     private IKvChannel Open(string address)
     {
         var channel = open(address);
-        var useless = _channels.FindAll(
-            known => !servers.Addresses.Contains(known.Address) && !_chosen.Contains(known.Address));
+        var useless = _channels.FindAll(known => !IsInUse(known.Address));
         _channels.RemoveAll(useless.Contains);
         _channels.Add((address, channel));
         // Close the old channels last: their calls fail at once and retry, perhaps through the new channel.
@@ -70,6 +69,9 @@ internal sealed class ChannelPool(KnownServers servers, Func<string, IKvChannel>
             former.Channel.Dispose();
         return _channels.Contains((address, channel)) ? channel : To(address);
     }
+
+    private bool IsInUse(string address) =>
+        address == leader.Current || servers.Addresses.Contains(address) || _chosen.Contains(address);
 
     private void Close(int position)
     {

@@ -17,8 +17,8 @@ internal sealed class RetryLoop : IDisposable
     {
         (_platform, _options) = (platform, options);
         _servers = new KnownServers(options.Endpoints);
-        _channels = new ChannelPool(_servers, open);
         _leader = new LeaderCache(_servers);
+        _channels = new ChannelPool(_servers, _leader, open);
         Probe = new LeaderProbe(platform, options.AttemptTimeout, _servers, _channels, _leader);
     }
 

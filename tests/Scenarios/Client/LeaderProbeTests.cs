@@ -26,6 +26,19 @@ public sealed class LeaderProbeTests : IDisposable
     }
 
     [Fact]
+    public void A_question_does_not_close_the_connection_to_a_leader_that_is_no_endpoint()
+    {
+        _world.Answer = attempt => attempt.Address == "d" ? null : Reply(KvStatus.NotLeader, leader: "d");
+
+        _ = _world.Clerk().PutAsync("k", "v").AsTask();
+        _world.Advance(500);
+
+        Assert.NotEmpty(_world.Administered);
+        Assert.Contains("d", _world.Open);
+        Assert.Equal(["a", "d"], _world.Addresses);
+    }
+
+    [Fact]
     public void A_term_moves_the_clerk_only_once()
     {
         // The Clerk cannot reach "c". It knows that slow leader as "a".
