@@ -45,7 +45,7 @@ public sealed class BusyLinkScenarios
     [Fact]
     public void The_messages_of_other_groups_explain_a_silence_only_for_a_while()
     {
-        Transmit(Term.Zero, seconds: 8);
+        Transmit(Term.Zero, seconds: 29);
         Assert.Equal((Id(1), Id(1)), (Leader.Raft.Leader, _cluster[2].Raft.Leader));
 
         Transmit(Term.Zero, seconds: 2);

@@ -8,7 +8,7 @@ public sealed partial class Raft
     /// For how many election timeouts the data of other groups explains a peer's silence. Their data shows that the
     /// peer's node runs, but not that its replica of this group does.
     /// </summary>
-    private const int TimeoutsBehindOtherGroups = 30;
+    private const int TimeoutsBehindOtherGroups = 100;
 
     /// <summary>When the leader's last message for this group, or a part of one, arrived.</summary>
     private long _lastMessageAt;
