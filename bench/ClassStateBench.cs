@@ -1,160 +1,178 @@
 using System.Diagnostics;
-using Microsoft.Extensions.Configuration;
-using Microsoft.Extensions.Hosting;
 using RaftKv.Classes;
 using RaftKv.Client;
-using RaftKv.Extensions;
 
 namespace RaftKv.Bench;
 
-/// <summary>
-/// Runs a class with a large state on three processes, each with default options and the heap of a container of 1 GiB.
-/// It counts the elections and the failed calls during ten snapshots. Then it adds a caller whose calls all throw.
-/// </summary>
-internal static class ClassStateBench
+/// <summary>Measures how long the calls of a large class wait during its snapshots and comparisons.</summary>
+internal sealed class ClassStateBench(int servers) : IDisposable
 {
-    private const string ServerVariable = "CLASS_BENCH_SERVER";
-    private const int FirstPort = 17510;
-    private const int Snapshots = 10;
-    private const int Callers = 16;
-    private const int RowsPerCall = 1000;
-    private const int CallsPerMegabyte = 12;
+    private const int FirstPort = 17520;
+    private const int AccountsPerCall = 1000;
+    private const int Callers = 4;
 
-    /// <summary>A snapshot or a comparison holds all callers for two seconds, and would decide a short round.</summary>
-    private const int SecondsPerRate = 10;
+    private static readonly TimeSpan _betweenCalls = TimeSpan.FromMilliseconds(10);
 
-    private static readonly string[] _addresses =
-        [.. Enumerable.Range(1, 3).Select(id => $"127.0.0.1:{FirstPort + id}")];
+    private readonly string[] _addresses = [.. Enumerable.Range(FirstPort, servers).Select(one => $"127.0.0.1:{one}")];
+    private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("raftkv-class-");
+    private readonly Dictionary<int, AccountsProcess> _servers = [];
+    private int _charges;
 
-    public static async Task RunAsync(int megabytes)
+    /// <summary>Starts one server twice with the same data: without a shadow, and with one.</summary>
+    public static async Task MeasurePausesAsync(int objects)
     {
-        if (Environment.GetEnvironmentVariable(ServerVariable) is { } own)
-        {
-            await ServeAsync(own);
-            return;
-        }
-
-        var directory = Directory.CreateTempSubdirectory("raftkv-class-").FullName;
-        Process[] servers = [.. Enumerable.Range(1, 3).Select(id => StartServer(Path.Combine(directory, $"{id}")))];
-        try
-        {
-            await using var clerk = RaftKvClient.Connect(string.Join(',', _addresses));
-            var table = new ReplicatedClient<Table>(clerk);
-            for (var call = 0; call < megabytes * CallsPerMegabyte; call++)
-                await table.CallAsync(t => t.Fill());
-            var term = await TermAsync(clerk);
-            await TakeSnapshotsAsync(table, new DirectoryInfo(Path.Combine(directory, "1")));
-            Console.WriteLine($"{await TermAsync(clerk) - term} elections");
-            for (var round = 0; round < 3; round++)
-            {
-                var alone = await RateAsync(table, hasThrower: false);
-                var beside = await RateAsync(table, hasThrower: true);
-                Console.WriteLine($"{alone:F0} calls/s, and {beside / alone:F2} of that beside a caller that throws");
-            }
-
-            foreach (var server in servers)
-                Console.WriteLine(
-                    server.HasExited ? "a server has ended" : $"peak: {server.PeakWorkingSet64 >> 20} MiB");
-        }
-        finally
-        {
-            Array.ForEach(servers, server => server.Kill());
-            Array.ForEach(servers, server => server.WaitForExit());
-            Directory.Delete(directory, recursive: true);
-        }
-    }
-
-    private static Process StartServer(string directory) => Process.Start(
-        new ProcessStartInfo("dotnet", [typeof(Table).Assembly.Location, "class-state"])
-        {
-            // A user's program has the runtime's own budgets.
-            Environment =
-            {
-                [ServerVariable] = directory,
-                ["DOTNET_GCHeapHardLimit"] = $"{768 << 20:x}",
-                ["DOTNET_GCGen0MaxBudget"] = "0",
-                ["DOTNET_GCGen1MaxBudget"] = "0",
-            },
-        })!;
-
-    private static async Task ServeAsync(string directory)
-    {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
-        builder.Services.AddReplicated<Table>(new ConfigurationBuilder().AddCommandLine(
-        [
-            $"Id={Path.GetFileName(directory)}", "Start=Init", $"DataDirectory={directory}",
-            .. _addresses.Select((address, position) => $"Members:{position + 1}={address}"),
-        ]).Build());
-        await builder.Build().RunAsync();
-    }
-
-    private static async Task<long> TermAsync(Clerk clerk) => (await clerk.GetStatusAsync(_addresses[0])).Term.Value;
-
-    /// <summary>Long arguments make the log grow, so that snapshots become due.</summary>
-    private static async Task TakeSnapshotsAsync(ReplicatedClient<Table> table, DirectoryInfo data)
-    {
-        var note = new string('n', 200_000);
-        var seen = new HashSet<string>();
-        var (failed, longest, bytes) = (0, TimeSpan.Zero, 0L);
-        while (seen.Count <= Snapshots && failed < Snapshots)
-        {
-            var watch = Stopwatch.StartNew();
-            try
-            {
-                await table.CallAsync(t => t.Count(note));
-            }
-            catch (ClerkException)
-            {
-                failed++;
-            }
-
-            longest = watch.Elapsed > longest ? watch.Elapsed : longest;
-            if (data.GetFiles("snapshot-*").Where(file => file.Extension == "").MaxBy(file => file.Name) is { } newest
-                && seen.Add(newest.Name))
-                bytes = newest.Length;
-        }
-
+        using var bench = new ClassStateBench(servers: 1);
+        bench.Start(1, "filled", keepsShadow: false);
+        await bench.FillAsync(objects);
+        await bench.TakeSnapshotsAsync();
+        bench.Kill(1);
+        var plain = await bench.MeasureCopyAsync("without a shadow", keepsShadow: false);
+        var shadowed = await bench.MeasureCopyAsync("with a shadow", keepsShadow: true);
         Console.WriteLine(
-            $"{seen.Count - 1} snapshots of {bytes / 1e6:F0} MB: {failed} failed, longest {longest.TotalSeconds:F1} s");
+            $"with a shadow, the longest call takes 1/{plain.Longest / shadowed.Longest:F0} of the time, and the live "
+            + $"heap is {(double)shadowed.LiveBytes / plain.LiveBytes:F2} times as large");
     }
 
-    private static async Task<double> RateAsync(ReplicatedClient<Table> table, bool hasThrower)
+    /// <summary>Lets three servers with shadows take snapshots under load, and kills the leader in between.</summary>
+    public static async Task KillLeaderAsync(int objects)
     {
-        var count = 0;
-        var watch = Stopwatch.StartNew();
-        await Task.WhenAll(Enumerable.Range(0, Callers + (hasThrower ? 1 : 0)).Select(async caller =>
+        using var bench = new ClassStateBench(servers: 3);
+        for (var id = 1; id <= 3; id++)
+            bench.Start(id, $"{id}", keepsShadow: true);
+        await bench.FillAsync(objects);
+        await using var clerk = Connect(bench._addresses);
+        await RunAsync("snapshots", bench.TakeSnapshotsAsync);
+        var leader = (await clerk.GetStatusAsync(bench._addresses[0])).Leader.Value;
+        await RunAsync("a kill of the leader, and its start", () =>
         {
-            var note = caller < Callers ? "n" : "";
-            while (watch.Elapsed.TotalSeconds < SecondsPerRate)
-            {
-                try
-                {
-                    await table.CallAsync(t => t.Count(note));
-                    Interlocked.Increment(ref count);
-                }
-                catch (MethodFailedException)
-                {
-                    // The rate is that of the others.
-                }
-            }
-        }));
-        return count / watch.Elapsed.TotalSeconds;
-    }
+            bench.Kill(leader);
+            return bench.Start(leader, $"{leader}", keepsShadow: true).ClassBytesAsync();
+        });
+        await RunAsync("snapshots", bench.TakeSnapshotsAsync);
+        Console.WriteLine($"{bench._charges} charges were acknowledged");
+        foreach (var id in bench._servers.Keys.Order())
+            await bench.AuditAsync(id);
 
-    private sealed record Row(int Id, string Text, decimal Price);
-
-    [ClassVersion(1)]
-    private sealed class Table
-    {
-        private readonly Dictionary<int, Row> _rows = [];
-        private long _sum;
-
-        public long Count(string note) => _sum += note[0];
-
-        public void Fill()
+        async Task RunAsync(string name, Func<Task> work)
         {
-            foreach (var id in Enumerable.Range(_rows.Count, RowsPerCall))
-                _rows[id] = new Row(id, $"the text of the row with number {id}", id / 4m);
+            var before = await TermAsync();
+            await bench.CallDuringAsync(name, work);
+            Console.WriteLine($"    {await TermAsync() - before} elections");
         }
+
+        async Task<long> TermAsync()
+        {
+            var statuses = await Task.WhenAll(bench._addresses.Select(async one => await clerk.GetStatusAsync(one)));
+            return statuses.Max(status => status.Term.Value);
+        }
+    }
+
+    public void Dispose()
+    {
+        foreach (var server in _servers.Values)
+            server.Dispose();
+        _root.Delete(recursive: true);
+    }
+
+    private static Clerk Connect(params string[] addresses) => RaftKvClient.Connect(new ClerkOptions
+    {
+        ClusterId = RaftKvClient.DefaultClusterId,
+        Endpoints = addresses,
+        OperationTimeout = TimeSpan.FromMinutes(5),
+    });
+
+    private AccountsProcess Start(int id, string directory, bool keepsShadow) =>
+        _servers[id] = new AccountsProcess(id, _addresses, Path.Combine(_root.FullName, directory), keepsShadow);
+
+    private void Kill(int id)
+    {
+        _servers[id].Dispose();
+        _servers.Remove(id);
+    }
+
+    private async Task FillAsync(int objects)
+    {
+        await using var clerk = Connect(_addresses);
+        var accounts = new ReplicatedClient<Accounts>(clerk);
+        for (var opened = 0; opened < objects; opened += AccountsPerCall)
+            await accounts.CallAsync(a => a.Open(AccountsPerCall));
+    }
+
+    /// <summary>A server gives the first chunk of a backup when it has saved a new snapshot.</summary>
+    private async Task TakeSnapshotsAsync()
+    {
+        await using var clerk = Connect(_addresses);
+        foreach (var address in _addresses)
+            await clerk.ReadSnapshotAsync(address).FirstAsync();
+    }
+
+    private async Task<(TimeSpan Longest, long LiveBytes)> MeasureCopyAsync(string name, bool keepsShadow)
+    {
+        var copy = _root.CreateSubdirectory(name);
+        foreach (var file in _root.CreateSubdirectory("filled").GetFiles())
+            file.CopyTo(Path.Combine(copy.FullName, file.Name));
+        var starting = Stopwatch.StartNew();
+        var server = Start(1, name, keepsShadow);
+        var classBytes = await server.ClassBytesAsync();
+        Console.WriteLine($"{name}: a class of {classBytes >> 20} MiB starts in {starting.Elapsed.TotalSeconds:F0} s");
+        await server.WaitUntilIdleAsync();
+        // The first change after a start makes a comparison due.
+        var inComparison = await CallDuringAsync("a comparison", async () =>
+        {
+            while (await server.ClassBytesAsync() == classBytes)
+                await Task.Delay(TimeSpan.FromSeconds(1));
+        });
+        var inSnapshot = await CallDuringAsync("a snapshot", TakeSnapshotsAsync);
+        var liveBytes = await server.LiveHeapBytesAsync();
+        Console.WriteLine($"  live heap: {liveBytes >> 20} MiB");
+        Kill(1);
+        return (inComparison > inSnapshot ? inComparison : inSnapshot, liveBytes);
+    }
+
+    /// <returns>The time of the longest call.</returns>
+    private async Task<TimeSpan> CallDuringAsync(string name, Func<Task> work)
+    {
+        await using var clerk = Connect(_addresses);
+        var accounts = new ReplicatedClient<Accounts>(clerk);
+        // The first call opens a session, and waits for the compiler.
+        await ChargeAsync(accounts);
+        var watch = Stopwatch.StartNew();
+        var running = work();
+        var ofCallers = await Task.WhenAll(Enumerable.Range(0, Callers).Select(async _ =>
+        {
+            List<TimeSpan> own = [];
+            do
+            {
+                own.Add(await ChargeAsync(accounts));
+                await Task.Delay(_betweenCalls);
+            }
+            while (!running.IsCompleted);
+            return own;
+        }));
+        await running;
+        var times = ofCallers.SelectMany(own => own).Order().ToArray();
+        Console.WriteLine(
+            $"  {name}: {times.Length} calls in {watch.Elapsed.TotalSeconds:F0} s, 99 % within "
+            + $"{times[times.Length * 99 / 100].TotalMilliseconds:F0} ms, longest {times[^1].TotalMilliseconds:F0} ms");
+        return times[^1];
+    }
+
+    private async Task<TimeSpan> ChargeAsync(ReplicatedClient<Accounts> accounts)
+    {
+        var number = Random.Shared.Next();
+        var watch = Stopwatch.StartNew();
+        await accounts.CallAsync(a => a.Charge(number));
+        Interlocked.Increment(ref _charges);
+        return watch.Elapsed;
+    }
+
+    private async Task AuditAsync(int id)
+    {
+        await _servers[id].WaitUntilIdleAsync();
+        await using var clerk = Connect(_addresses[id - 1]);
+        var (charges, checksum) = await new ReplicatedClient<Accounts>(clerk).QueryStaleAsync(a => a.Audit());
+        var status = await clerk.GetStatusAsync(_addresses[id - 1]);
+        var problems = string.Join("; ", status.Faults.Concat(status.Warnings).DefaultIfEmpty("no fault or warning"));
+        Console.WriteLine($"server {id}: {charges} charges, checksum {checksum:x}, {problems}");
     }
 }

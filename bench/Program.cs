@@ -5,7 +5,9 @@ using RaftKv.Bench.Comparison;
 const string Usage = """
     Usage: waiters ENDPOINTS  the gets of a Clerk of a running store, while 10,000 of its callers wait for 50 locks
            class [SECONDS]    commands of a replicated class against puts, in turns of 2 s on three servers
-           class-state [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
+           class-state [N]    the pauses of a class with a million objects, without and with its shadow
+           class-kill [N]     three servers of a class with 300,000 objects and shadows, under load, with a kill
+           class-limit [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
            full PROGRAM serve|etcd [MIB[:KEYS]...]  fills three members with so much memory, and operates them
                                      The default is 1024:1000000 600 300. Without KEYS, it writes until they refuse
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
@@ -69,7 +71,16 @@ switch (args[0])
         await ClassBench.RunAsync(TimeSpan.FromSeconds(number > 0 ? number : 2));
         return 0;
     case "class-state":
-        await ClassStateBench.RunAsync(number > 0 ? (int)number : 50);
+        await ClassStateBench.MeasurePausesAsync(number > 0 ? (int)number : 1_000_000);
+        return 0;
+    case "class-kill":
+        await ClassStateBench.KillLeaderAsync(number > 0 ? (int)number : 300_000);
+        return 0;
+    case AccountsProcess.Command:
+        await AccountsProcess.ServeAsync();
+        return 0;
+    case "class-limit":
+        await ClassLimitBench.RunAsync(number > 0 ? (int)number : 50);
         return 0;
     default:
         Console.Error.WriteLine(Usage);

@@ -3,7 +3,7 @@ using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim.Seeds;
+namespace RaftKv.Scenarios.Seeds;
 
 /// <summary>A repair deletes the damaged log of a server, so its kept history may lack those commands.</summary>
 public sealed class HistoryGapTests
