@@ -193,7 +193,7 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         // Records that share records can double the length with each level.
         if (Position > Array.MaxLength)
             throw new InsufficientMemoryException();
-        // The chunks become one array, from which a reader then creates each string.
+        // The chunks become one array, from which a reader may have to create each string.
         if (sink.KeepsBytes)
             guard.RequireHeapOf(Position + Math.Max(Position, _textBytes));
     }

@@ -1,4 +1,6 @@
 using System.Buffers.Text;
+using System.IO.Hashing;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 
 namespace RaftKv.Classes.Json;
@@ -6,6 +8,9 @@ namespace RaftKv.Classes.Json;
 /// <summary>The values of a <see cref="GraphReader"/> to which references and later lines may refer.</summary>
 internal sealed class SharedValues
 {
+    private const int LongTextLength = 64;
+    private const int RecentTexts = 1024;
+
     // Null if nothing refers to values in that way. Most states share nothing, and the tables would be large.
     private readonly List<object>? _byNumber;
     private readonly Dictionary<int, object>? _byOffset;
@@ -15,6 +20,7 @@ internal sealed class SharedValues
 
     // The offsets to which references refer; null if every value is kept.
     private readonly HashSet<int>? _targets;
+    private string?[]? _texts;
 
     public SharedValues(ReadOnlyMemory<byte> bytes, bool keepsAll)
     {
@@ -53,6 +59,19 @@ internal sealed class SharedValues
     public object? At(int offset) => _byOffset?.GetValueOrDefault(offset);
 
     public object Numbered(int number) => _byNumber![number];
+
+    /// <summary>Returns an equal long string that was read before. Its copies could fill the heap.</summary>
+    public string Share(string text)
+    {
+        if (text.Length < LongTextLength)
+            return text;
+        _texts ??= new string?[RecentTexts];
+        // The hash is the same in every process, so a start needs no more memory than the check of its snapshot.
+        ref var recent = ref _texts[XxHash3.HashToUInt64(MemoryMarshal.AsBytes(text.AsSpan())) % RecentTexts];
+        if (recent != text)
+            recent = text;
+        return recent;
+    }
 
     public void AddBytes(byte[] value, int offset) => Keep(value, offset);
 

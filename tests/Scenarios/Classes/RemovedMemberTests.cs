@@ -42,6 +42,7 @@ public sealed class RemovedMemberTests
     [Fact]
     public void Such_code_serves_while_the_cluster_needs_it() => ClassLab.Run<Offering>(async lab =>
     {
+        await lab.LeadAsync(3);
         await lab.Cluster.StopAsync(2);
         await lab.DeployAsync<Deleting>(1);
         await lab.Client<Offering>().CallAsync(w => w.Choose(Offering.Plan.Free));

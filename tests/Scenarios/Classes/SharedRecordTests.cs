@@ -69,6 +69,16 @@ public sealed class SharedRecordTests
         Assert.Contains("the field _devices.Target.Notes", refusal.Message, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_long_string_is_loaded_once()
+    {
+        var code = ReplicatedClass.ForServer(typeof(Fleet));
+        var instance = code.Create();
+        instance.Run(code.Find("RollOut")!.Encode([2, 2000], code.Rules));
+        var devices = ((Fleet)code.Load(instance.Save()).Value).Devices;
+        Assert.Same(devices[0].Target.Notes, devices[1].Target.Notes);
+    }
+
     [Theory]
     [InlineData(300, 1)]
     [InlineData(10, 0)]
@@ -107,6 +117,8 @@ public sealed class SharedRecordTests
     private class Fleet
     {
         private List<Device> _devices = [];
+
+        public List<Device> Devices => _devices;
 
         public void RollOut(int devices, int length)
         {

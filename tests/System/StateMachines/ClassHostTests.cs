@@ -257,6 +257,7 @@ public sealed class ClassHostTests : IDisposable
     [InlineData("Members:one=127.0.0.1:1", "'one' in Members")]
     [InlineData("ListenAddress=0.0.0.0:7001", "without TLS")]
     [InlineData("KeepHistoryMegabytes=1", "at least 32")]
+    [InlineData("KeepShadow=true", "KeepShadow needs a version")]
     [InlineData("CertFile=x", "CaFile")]
     [InlineData("Start=Init, Join", "Start must be one of")]
     [InlineData("Start=17", "Start must be one of")]

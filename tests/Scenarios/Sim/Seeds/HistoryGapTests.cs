@@ -24,7 +24,10 @@ public sealed class HistoryGapTests
             .. Enumerable.Repeat(LeaderCalls.Timers, 3),
         ];
         foreach (var (position, call) in calls.Index())
-            store.Apply(new LogIndex(position + 1), new KvCommand(call, default, new(1), new(1)) { Parts = parts });
+        {
+            var command = new KvCommand(call, default, new(1), new(1)) { Parts = parts };
+            store.Apply(new LogIndex(position + 1), KvCommandCodec.Encode(command));
+        }
 
         check.Observe(new KvStateMachine(new KvOptions()), new LogIndex(snapshot));
         check.Replayed([1, 3]);
