@@ -1,5 +1,6 @@
 using RaftKv.Classes;
 using RaftKv.Classes.Json;
+using RaftKv.Client;
 using RaftKv.Sim;
 using Xunit;
 
@@ -29,6 +30,10 @@ public sealed class SharedRecordTests
                 Assert.Contains("the field _devices.Target.Notes", Assert.Single(lab.Faults), StringComparison.Ordinal);
             }
 
+            var refusal = await Assert.ThrowsAnyAsync<ClerkException>(
+                async () => await lab.Clerk.ReadSnapshotAsync(lab.Cluster.AddressOf(1)).GetAsyncEnumerator()
+                    .MoveNextAsync());
+            Assert.Contains("the state is too large", refusal.Message, StringComparison.Ordinal);
             await new ReplicatedClient<Fleet>(lab.Cluster.NewClerk()).CallAsync(f => f.Withdraw());
             await lab.RestAsync();
             Assert.Empty(lab.Faults);

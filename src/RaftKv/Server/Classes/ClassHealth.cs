@@ -66,13 +66,13 @@ internal sealed partial class ClassHealth
             + problem
         : null;
 
+    public string? SnapshotFault => State.Object.SnapshotProblem is { } problem
+        ? $"no snapshot of {State.Name} can replace the log: {problem}. Let a command correct the state"
+        : null;
+
     private NodeId Self => _replica.Raft.Id;
 
     private ClassState State => _machine.State.Class;
-
-    private string? SnapshotFault => State.Object.SnapshotProblem is { } problem
-        ? $"no snapshot of {State.Name} can replace the log: {problem}. Let a command correct the state"
-        : null;
 
     /// <summary>Why a call must not make the log longer; <see langword="null"/> if it may.</summary>
     public string? WhyLogIsFull(KvRequest call) =>

@@ -56,7 +56,9 @@ internal sealed class SkippedVersionGuard(
     {
         var members = Raft.Configuration.Members;
         var others = members.Where(member => member.Id != Raft.Id).ToArray();
-        var reports = await Task.WhenAll(others.Select(AskAsync));
+        List<ClassReport?> reports = [];
+        foreach (var question in Array.ConvertAll(others, AskAsync))
+            reports.Add(await question);
         var state = machine.State.Class;
         var isBehind = state.Version.Number > _version || reports.Any(report => report?.InForce > _version);
         if (isBehind || _problem is null)

@@ -30,7 +30,7 @@ internal sealed class StoreOwner(
 
     public int RecordedProtocol => machine.State.Format.Protocol;
 
-    public string? Difference => hosted?.Health.OwnDifference;
+    public string? Difference => hosted?.Health.OwnDifference ?? hosted?.Health.SnapshotFault;
 
     public void DropState() => machine.Drop();
 

@@ -55,7 +55,7 @@ internal interface IReplicaOwner
     /// <summary>The protocol version that the log has recorded, and so every member needs; 0: none.</summary>
     int RecordedProtocol => 0;
 
-    /// <summary>Describes how the state differs from that of a leader; <see langword="null"/> if it does not.</summary>
+    /// <summary>How the state differs from a leader's, or why it cannot be saved. Either rules out a backup.</summary>
     string? Difference => null;
 
     /// <summary>Lets the leader record the present members' version, before a change adds an unknown member.</summary>
