@@ -89,7 +89,8 @@ public sealed class SnapshotWindowTests
         {
             var offset = _progress.Ask(now, ref _lastNumber);
             sent.Add((_progress.Reading, offset));
-            _progress.Sent(new(default, offset, 200, new byte[1], Configuration.Empty), long.MaxValue, now);
+            var chunk = new InstallSnapshot(default, offset, 200, new byte[1], Configuration.Empty);
+            _progress.Sent(chunk, long.MaxValue, _lastNumber, now);
         }
 
         return sent;
