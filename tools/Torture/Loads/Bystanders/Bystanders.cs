@@ -62,8 +62,8 @@ internal sealed class Bystanders(LoadMember target, LoadMember leader, LoadStore
     {
         Bystander[] others =
         [
-            new KeyWatcher(Address), new RenewalLoop(Address), new LockHandover(Address), new LargePut(Address),
-            new PagedList(Address, await ListedKeysAsync(store)),
+            new KeyWatcher(Address, PutAtLeaderAsync), new RenewalLoop(Address), new LockHandover(Address),
+            new LargePut(Address), new PagedList(Address, await ListedKeysAsync(store)),
         ];
         _all.AddRange(others);
         await Task.WhenAll(others.Select(each => each.OpenAsync()));
@@ -110,6 +110,9 @@ internal sealed class Bystanders(LoadMember target, LoadMember leader, LoadStore
 
     private void StepAll() => _all.ForEach(each => each.Step(_clock.Now));
 
+    private Task<PutResponse> PutAtLeaderAsync(PutRequest put) =>
+        leader.Client.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser, store.Users.Headers);
+
     /// <summary>Puts at the leader. Then puts and gets at the member under load.</summary>
     private async Task PutAndGetAsync()
     {
@@ -119,7 +122,7 @@ internal sealed class Bystanders(LoadMember target, LoadMember leader, LoadStore
         var headers = store.Users.Headers;
         try
         {
-            await leader.Client.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser, headers);
+            await PutAtLeaderAsync(put);
             await target.Client.CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser, headers);
             var read = await target.Client.CallAsync("/etcdserverpb.KV/Range", get, RangeResponse.Parser, headers);
             if (read.Kvs is not [var found] || found.Value != put.Value)

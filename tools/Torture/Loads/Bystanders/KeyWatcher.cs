@@ -5,7 +5,9 @@ using RaftKv.Torture.Processes;
 namespace RaftKv.Torture.Loads;
 
 /// <summary>Watches a key. In each round, it puts values of several sizes, and waits for each event.</summary>
-internal sealed class KeyWatcher(Target target) : GrpcBystander("watcher", TimeSpan.FromSeconds(0.5), target)
+/// <remarks>It puts at the leader, so that it measures the events. <see cref="LargePut"/> measures uploads.</remarks>
+internal sealed class KeyWatcher(Target target, Func<PutRequest, Task<PutResponse>> putAtLeader)
+    : GrpcBystander("watcher", TimeSpan.FromSeconds(0.5), target)
 {
     /// <summary>A flag, a pod of Kubernetes, and a long manifest.</summary>
     private static readonly int[] _sizes = [0, 6_000, 40_000];
@@ -28,7 +30,7 @@ internal sealed class KeyWatcher(Target target) : GrpcBystander("watcher", TimeS
 
     private async Task PutAndWaitAsync(PutRequest put)
     {
-        var revision = (await CallAsync("/etcdserverpb.KV/Put", put, PutResponse.Parser)).Header.Revision;
+        var revision = (await putAtLeader(put)).Header.Revision;
         if ((await ReadAsync()).Events is not [var change] || change.Kv.ModRevision != revision)
             throw new IOException($"the next event is not that of revision {revision}");
     }
