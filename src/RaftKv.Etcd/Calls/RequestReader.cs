@@ -190,7 +190,7 @@ internal sealed class RequestReader(HttpCall call, PipeReader body)
     {
         if (!MayWait || _wantedBytes <= MemoryAccount.SmallBytes)
             throw Refuse();
-        if (!await call.Connection!.Uploads.WaitToDecodeAsync(call.Memory!, _wantedBytes, cancellationToken))
+        if (!await call.Connection!.Uploads.WaitToDecodeAsync(_upload!, call.Memory!, _wantedBytes, cancellationToken))
             throw Refuse();
         // The next read must return the same bytes, and not wait for more.
         if (!HasEnded)

@@ -99,9 +99,10 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
 
     /// <summary>Waits until a call with a complete request has so much memory.</summary>
     /// <returns>False if it must be refused.</returns>
-    public Task<bool> WaitToDecodeAsync(MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
-        _toDecode, () => call.TryResize(bytes) || TryBorrow(call, bytes),
-        () => bytes <= Math.Min(LargeShare, FreeBytesLater), cancellationToken);
+    public Task<bool> WaitToDecodeAsync(
+        Upload upload, MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
+        _toDecode, () => call.TryResize(bytes) || TryBorrow(upload, call, bytes),
+        () => bytes <= Math.Min(LargeShare, FreeBytesLater + upload.Bytes), cancellationToken);
 
     /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
     public void EndStalled()
@@ -133,13 +134,16 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
     }
 
     /// <summary>Only the first waiter calls this. The last borrower has shrunk when its call has ended.</summary>
-    private bool TryBorrow(MemoryHold call, long bytes)
+    private bool TryBorrow(Upload upload, MemoryHold call, long bytes)
     {
-        var freeBytes = Math.Min(FreeBytesForOne, LargeShare - memory.BytesOf(MemoryUse.Requests));
+        // The bytes that have arrived are one of the copies, so they pass from the upload to the call.
+        var freeBytes = Math.Min(FreeBytesForOne + upload.Bytes, LargeShare - memory.BytesOf(MemoryUse.Requests));
         if (_borrower is { Bytes: > MemoryAccount.SmallBytes } || bytes - call.Bytes > freeBytes)
             return false;
         _borrower = call;
         call.Resize(bytes);
+        lock (_gate)
+            Resize(upload, 0);
         return true;
     }
 

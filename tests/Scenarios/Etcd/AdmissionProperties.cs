@@ -49,7 +49,7 @@ public sealed class AdmissionProperties
                     await rig.SleepAsync(Rig.Ms(sender.MsPerChunk));
                 }
 
-                Assert.True(await uploads.WaitToDecodeAsync(call, 3 * sender.Bytes, gone.Token));
+                Assert.True(await uploads.WaitToDecodeAsync(upload, call, 3 * sender.Bytes, gone.Token));
                 Assert.InRange(memory.BytesOf(MemoryUse.Requests), sender.Bytes, memory.ShareOf(MemoryUse.Requests));
             }
             catch (OperationCanceledException) when (gone.IsCancellationRequested)

@@ -102,6 +102,15 @@ public sealed class UploadTests
     }
 
     [Fact]
+    public async Task A_request_needs_no_more_memory_than_its_three_copies()
+    {
+        _memory.Add(MemoryUse.Keys, _memory.Policy.StoreBytes);
+        _memory.Add(MemoryUse.Connections, _memory.FreeBytesForWork(isSmall: true) - (3 * ValueBytes) - 50_000);
+
+        Assert.Equal(ValueBytes, await new Client(this, new Uploads(_memory, _never, _time)).FinishAsync());
+    }
+
+    [Fact]
     public async Task A_stalled_upload_ends_only_when_another_needs_its_memory()
     {
         var time = StopTime();
