@@ -12,6 +12,7 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
     private const string Libraries = "System.Runtime.InteropServices.NativeLibrary";
     private const string Signals = "System.Runtime.InteropServices.PosixSignalRegistration";
     private const string Stores = "System.Security.Cryptography.X509Certificates.OpenSsl";
+    private const string Changes = "System.Net.NetworkInformation.NetworkChange";
 
     /// <summary>The replaced methods of System.Security.Cryptography. They would use real certificate stores.</summary>
     public static IReadOnlyList<MethodHook> OfCryptography { get; } =
@@ -21,6 +22,13 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
         new(Stores + "DirectoryBasedStoreProvider", "Remove", "ICertificatePal", "UserStoreRemove"),
         new(Stores + "CachedDirectoryStoreProvider", "GetNativeCollection", "", "UserStoreForChain"),
         new(Stores + "CachedSystemStoreProvider", "GetCollections", "", "MachineStores"),
+    ];
+
+    /// <summary>The replaced methods of System.Net.NetworkInformation. They would watch the real network.</summary>
+    public static IReadOnlyList<MethodHook> OfNetworkInformation { get; } =
+    [
+        new(Changes, "add_NetworkAddressChanged", "NetworkAddressChangedEventHandler", "WatchNetwork"),
+        new(Changes, "add_NetworkAvailabilityChanged", "NetworkAvailabilityChangedEventHandler", "WatchNetwork"),
     ];
 
     /// <summary>

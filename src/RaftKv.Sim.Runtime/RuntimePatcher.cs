@@ -65,6 +65,8 @@ internal sealed class RuntimePatcher
                 KeepSocketEngineQuiet(module);
             if (module.Assembly.Name.Name == "System.Security.Cryptography")
                 HookMethods(MethodHook.OfCryptography, module);
+            if (module.Assembly.Name.Name == "System.Net.NetworkInformation")
+                HookMethods(MethodHook.OfNetworkInformation, module);
             if (HookCalls(module))
                 Write(module);
         }

@@ -27,7 +27,7 @@ internal static class SystemCalls
     private static readonly string[] _simulated = Names("""
         Open Close FStat Stat LStat Access PRead PReadV PWrite PWriteV Read Write LSeek FTruncate FAllocate PosixFAdvise
         FSync FLock LockFileRegion Unlink Rename MkDir RmDir OpenDir ReadDir CloseDir ReadLink ChMod
-        FChMod UTimensat FUTimens CopyFile GetCwd ChDir MksTemps MkdTemp RealPath Link
+        FChMod UTimensat FUTimens CopyFile GetCwd ChDir MksTemps MkdTemp RealPath Link MMap
         INotifyInit INotifyAddWatch INotifyRemoveWatch GetSpaceInfoForMountPoint GetNetworkInterfaces
         Socket Bind Listen Accept Connect Connectx Send SendMessage Receive ReceiveMessage Poll Shutdown Disconnect
         GetSockName GetPeerName GetSocketErrorOption GetSocketType GetSockOpt SetSockOpt GetRawSockOpt SetRawSockOpt
@@ -60,7 +60,7 @@ internal static class SystemCalls
         CreateSocketEventPort CloseSocketEventPort CreateSocketEventBuffer FreeSocketEventBuffer
         CanGetHiddenFlag LChflagsCanSetHiddenFlag IsMemfdSupported FcntlCanGetSetPipeSz
         GetDefaultSearchOrderPseudoHandle GetOSArchitecture GetUnixRelease GetUnixVersion GetProcessPath
-        SysConf
+        SysConf MUnmap MSync MAdvise
         GetEUid GetEGid GetGroups GetGroupList GetGroupName GetPwNamR GetPwUidR GetDeviceIdentifiers
         GetPlatformSignalNumber GetSignalForBreak SetSignalForBreak HandleNonCanceledPosixSignal
         InitializeTerminalAndSignalHandling InitializeConsoleBeforeRead UninitializeConsoleAfterRead
@@ -72,7 +72,7 @@ internal static class SystemCalls
     private static readonly string[] _forbidden = Names("""
         ForkAndExecProcess Kill WaitIdAnyExitedNoHangNoWait WaitPidExitedNoHang SchedSetAffinity SetPriority SetEUid
         Pipe FcntlGetPipeSz FcntlSetPipeSz GetPeerID ReadStdin SysLog
-        MMap MUnmap MSync MAdvise ShmOpen ShmUnlink MemfdCreate
+        ShmOpen ShmUnlink MemfdCreate
         SymLink MkFifo MkNod FChflags LChflags
         GetAllMountPoints GetFileSystemTypeNameForMountPoint
         Select SendFile WaitForSocketEvents GetAtOutOfBandMark ReceiveSocketError

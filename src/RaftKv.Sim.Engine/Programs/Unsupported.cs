@@ -11,7 +11,7 @@ internal static class Unsupported
     [
         (["ForkAndExecProcess", "Kill", "WaitIdAnyExitedNoHangNoWait", "WaitPidExitedNoHang"], "other processes",
             "Run a .NET program as a service of its own, or let a setting skip this step in tests."),
-        (["MMap", "MUnmap", "MSync", "MAdvise", "ShmOpen", "ShmUnlink", "MemfdCreate"], "memory-mapped files",
+        (["MMap", "ShmOpen", "ShmUnlink", "MemfdCreate"], "memory-mapped files",
             "Use FileStream or RandomAccess. Many libraries have a setting for that."),
         (["Pipe", "FcntlGetPipeSz", "FcntlSetPipeSz", "MkFifo", "GetPeerID"], "pipes", "Use TCP on localhost."),
         (["SymLink", "Link"], "links between files", "Copy or move the file."),

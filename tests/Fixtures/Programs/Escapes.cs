@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.IO.MemoryMappedFiles;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Reflection;
 using System.Runtime.InteropServices;
@@ -63,12 +65,26 @@ internal static class Escapes
         {
             "udp" => new UdpClient(),
             "mapping" => MemoryMappedFile.CreateFromFile("/data/map", FileMode.Create, null, 4096).CreateViewAccessor(),
+            "version" => FileVersionInfo.GetVersionInfo(other).ProductName,
+            "assembly-name" => AssemblyName.GetAssemblyName(other).Name,
+            "network-changes" => WatchNetwork(),
             "library" => Machine.Accelerate(),
             "file" => Assembly.LoadFrom(other),
             "bytes" => Assembly.Load(File.ReadAllBytes(other)),
             _ => Assembly.Load("xunit.assert"),
         });
         return 0;
+    }
+
+    private static bool WatchNetwork()
+    {
+        NetworkChange.NetworkAddressChanged += Changed;
+        NetworkChange.NetworkAvailabilityChanged += Changed;
+        NetworkChange.NetworkAddressChanged -= Changed;
+        NetworkChange.NetworkAvailabilityChanged -= Changed;
+        return NetworkInterface.GetIsNetworkAvailable();
+
+        static void Changed(object? sender, EventArgs change) => Console.WriteLine("changed");
     }
 
     private static void Forget(string path) => _ = new TemporaryFile(path);

@@ -49,8 +49,7 @@ internal static unsafe class FileCalls
             return 0;
         }
 
-        var isReal = descriptor is > LastStandardStream and < ProgramProcess.FirstDescriptor;
-        return isReal ? RealFiles.Close(descriptor) : 0;
+        return IsReal(descriptor) ? RealFiles.Close(descriptor) : 0;
     }
 
     public static int Read(nint descriptor, byte* buffer, int length)
@@ -92,6 +91,19 @@ internal static unsafe class FileCalls
         return Files.Find(descriptor) is { } file
             ? Files.Read(file, offset, new Span<byte>(buffer, length))
             : RealFiles.PRead(descriptor, buffer, length, offset);
+    }
+
+    /// <summary>
+    /// Maps a real file for reading, as .NET does to find the name or the version of an assembly. No fault and no
+    /// program can change such a file.
+    /// </summary>
+    public static nint MMap(nint address, ulong length, int protection, int flags, nint descriptor, long offset)
+    {
+        const int MayRead = 1;
+        using var outside = HookTable.Leave();
+        return IsReal(descriptor) && protection == MayRead
+            ? RealFiles.MMap(address, length, protection, flags, descriptor, offset)
+            : throw Unsupported.FailAt(nameof(MMap));
     }
 
     public static int PWrite(nint descriptor, byte* buffer, int length, long offset)
@@ -256,6 +268,9 @@ internal static unsafe class FileCalls
 
     /// <summary>Returns a path as the system takes it.</summary>
     internal static byte[] Terminated(string path) => Encoding.UTF8.GetBytes(path + '\0');
+
+    private static bool IsReal(nint descriptor) =>
+        descriptor is > LastStandardStream and < ProgramProcess.FirstDescriptor;
 
     internal struct Vector
     {

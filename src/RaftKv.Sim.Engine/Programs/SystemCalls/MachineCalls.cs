@@ -50,6 +50,11 @@ internal static unsafe class MachineCalls
         }
     }
 
+    /// <summary>The cards of a host never change, so the handler is never called.</summary>
+    public static void WatchNetwork(object? handler)
+    {
+    }
+
     /// <summary>Fills three numbers: the bytes that are available, that are free, and that the disk has.</summary>
     public static int GetSpaceInfoForMountPoint(byte* path, long* sizes)
     {

@@ -19,6 +19,9 @@ internal static unsafe class RealFiles
     [DllImport(Library, EntryPoint = "SystemNative_PRead")]
     public static extern int PRead(nint descriptor, byte* buffer, int length, long offset);
 
+    [DllImport(Library, EntryPoint = "SystemNative_MMap")]
+    public static extern nint MMap(nint address, ulong length, int protection, int flags, nint descriptor, long offset);
+
     [DllImport(Library, EntryPoint = "SystemNative_LSeek")]
     public static extern long LSeek(nint descriptor, long offset, int whence);
 
