@@ -8,30 +8,68 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>debug</c>: stops a run, shows its state and continues.</summary>
 internal static class DebugCommand
 {
+    private const double LatestSeconds = 1e9;
+
     public static Command Create(Scenario scenario)
     {
         var run = ScheduleArgument.Create(scenario);
-        var at = NumberOption.Seconds("--at", "The time of the first stop. Default: the start.", least: 0, most: 1e9);
+        var at = NumberOption.Seconds(
+            "--at", "The time of the first stop. Default: the start, or with --psql the end.", least: 0,
+            most: LatestSeconds);
+        var psql = new Option<bool>("--psql")
+        {
+            Description = "For programs: stop without a debugger, and print the command that opens their PostgreSQL.",
+        };
         var command = new Command(
             "debug",
             "Stop a run, and look at its servers, disks and messages. For programs: wait for a .NET debugger.")
         {
-            run, at,
+            run, at, psql,
         };
         command.SetAction(parsed =>
         {
             var output = parsed.InvocationConfiguration.Output;
-            var from = TimeSpan.FromSeconds(parsed.GetValue(at));
             var schedule = parsed.GetRequiredValue(run);
-            var result = schedule.Scenario is ProgramScenario { Options: var programs }
-                ? WorkerProcess.Of(programs).Debug(schedule, from, process => output.WriteLine(
-                    $"Attach a .NET debugger to process {process}. The run then begins, and stops at "
-                    + $"{Seconds.Moment(from.Ticks)}."))
-                : schedule.Run(
-                    TextWriter.Null, prepare: world => new Debugger(world, from, Console.In, output).Attach());
+            var programs = (schedule.Scenario as ProgramScenario)?.Options;
+            var usesPsql = parsed.GetValue(psql);
+            if (usesPsql && programs?.Services.Any(service => service.Kind == ServiceKind.Postgres) != true)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine($"--psql: {schedule.Name} has no PostgreSQL service.");
+                return ExitCode.WrongUsage;
+            }
+
+            var stopsAtEnd = usesPsql && parsed.GetResult(at) is null;
+            var from = TimeSpan.FromSeconds(stopsAtEnd ? LatestSeconds : parsed.GetValue(at));
+            var result = programs switch
+            {
+                null => schedule.Run(
+                    TextWriter.Null, prepare: world => new Debugger(world, from, Console.In, output).Attach()),
+                _ when usesPsql => StopForPsql(WorkerProcess.Of(programs), schedule, from, output),
+                _ => StopInDebugger(WorkerProcess.Of(programs), schedule, from, output),
+            };
             output.WriteLine($"{schedule.Name} ends: {result.Violation ?? "every property held"}");
             return result.Verdict == SeedVerdict.Failed ? ExitCode.Violation : ExitCode.Good;
         });
         return command;
     }
+
+    private static SeedResult StopForPsql(WorkerProcess worker, Schedule schedule, TimeSpan at, TextWriter output) =>
+        worker.Run(schedule, new Breakpoint(at, ticks =>
+        {
+            output.WriteLine($"{schedule.Title} stands still at {Seconds.Moment(ticks)}. In another terminal, run:");
+            foreach (var psql in worker.PsqlCommands)
+                output.WriteLine($"  {psql}");
+            output.WriteLine("When you have left psql, press Enter here to go on.");
+            output.Flush();
+            Console.ReadLine();
+        }));
+
+    private static SeedResult StopInDebugger(WorkerProcess worker, Schedule schedule, TimeSpan at, TextWriter output) =>
+        worker.Debug(schedule, at, process =>
+        {
+            output.WriteLine($"Attach a .NET debugger to process {process}. The run then begins, and stops at "
+                + $"{Seconds.Moment(at.Ticks)}.");
+            foreach (var psql in worker.PsqlCommands)
+                output.WriteLine($"You can then read the database: {psql}");
+        });
 }

@@ -51,6 +51,9 @@ internal sealed class ProcessConsole(ProgramProcess process)
         if (LastLines.Count == 20)
             LastLines.Dequeue();
         LastLines.Enqueue(line);
+        process.Host.Errors.Read(line, process.Scheduler.NowTicks);
+        if (LogLine.IsFatal(line))
+            process.FailedStart?.LoggedFatal();
         process.Scheduler.Record(process.Loop, TraceKind.Output, line.Length, 0, $"{line}");
         process.Scheduler.Trace.Hash.Add(Encoding.UTF8.GetBytes(line));
     }

@@ -34,6 +34,7 @@ internal sealed class ProgramHost
     public ProgramCode Code { get; }
     public SimNode Node { get; }
     public FileTree Files { get; }
+    public LoggedErrors Errors { get; } = new();
 
     /// <summary>Whether threads change places also at locks and atomic operations.</summary>
     public bool SwitchesThreads { get; set; }
@@ -76,6 +77,9 @@ internal sealed class ProgramHost
 
     /// <inheritdoc cref="ProgramOptions.HasFourthRules"/>
     public bool HasFourthRules { get; init; }
+
+    /// <inheritdoc cref="ProgramOptions.JudgesFailedStarts"/>
+    public bool JudgesFailedStarts { get; set; }
 
     /// <summary>The framework's fields for all processes of the seed; null: each process has its own.</summary>
     public FrameworkStatics? SharedStatics { get; init; }
@@ -123,7 +127,10 @@ internal sealed class ProgramHost
             ? MissesDatabase(process) && process.Start.IsDatabaseAway
             : MissesDatabase(process) || _hasDiskFailed;
         var hasObeyed = process.Signals.IsTerminating && code is 0 or ProcessSignals.Terminated;
-        HasEnded = !Restarts && !isExcused && !hasObeyed && !process.HasFailedService;
+        var caught = process.HasFailedService ? null : process.FailedStart?.CauseOfExit(hasObeyed);
+        if (caught is not null)
+            Judge(process, caught, $"{Node} could not start. It has caught this, and has ended with exit code {code}.");
+        HasEnded = !Restarts && !isExcused && !hasObeyed && !process.HasFailedService && caught is null;
         Node.Exit();
         if (HasEnded)
             Ended?.Invoke(code);
@@ -136,6 +143,7 @@ internal sealed class ProgramHost
     {
         const int Aborted = 134;
         World.Scheduler.Record(process.Loop, TraceKind.Exit, Aborted, 0, $"{ServerErrors.CrashLine}{failure}");
+        Errors.Read($"{ServerErrors.CrashLine}{Describe(failure)}", World.Scheduler.NowTicks);
         if (!process.HasFailedService)
             Judge(process, failure);
         Node.Crash(isPowerLoss: false);
@@ -153,7 +161,7 @@ internal sealed class ProgramHost
         process.HasFailedService = true;
         World.Scheduler.Remark(
             process.Loop, TraceKind.Exception, OneLine.Of($"a BackgroundService threw {Describe(failure)}"));
-        Judge(process, failure);
+        Judge(process, failure, $"a BackgroundService has thrown this, so the host of {Node} stops.");
     }
 
     public void LastThreadEnded(ProgramProcess process)
@@ -175,7 +183,7 @@ internal sealed class ProgramHost
     private static string Describe(Exception failure) => $"{failure.GetType().Name}: {failure.Message}";
 
     /// <summary>Fails the seed, unless the exception that ends a process has an excuse.</summary>
-    private void Judge(ProgramProcess process, Exception failure)
+    private void Judge(ProgramProcess process, Exception failure, string? hint = null)
     {
         var isOutage = Outages.Explain(failure);
         var hasObeyed = HasFourthRules && process.Signals.IsTerminating && ProcessSignals.IsCancellation(failure);
@@ -190,8 +198,8 @@ internal sealed class ProgramHost
         Witness.Current.Errors.KeepUnhandled(failure);
         World.Scheduler.Fail(
             process.Loop, new InvariantViolationException("no unhandled exception", Describe(failure)));
-        if (process.HasFailedService)
-            Unsupported.Hint($"a BackgroundService has thrown this, so the host of {Node} stops.");
+        if (hint is not null)
+            Unsupported.Hint(hint);
         if (process.Signals.IsTerminating)
             Unsupported.Hint($"{Node} had got SIGTERM, as in a deployment. --faults all,-stops sends none.");
         if (isOutage && Checks is null)

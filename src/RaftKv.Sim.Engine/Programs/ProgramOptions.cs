@@ -59,6 +59,12 @@ internal sealed record ProgramOptions
     /// </summary>
     public bool HasFourthRules { get; init; } = true;
 
+    /// <summary>
+    /// False for a schedule that release 0.6.0 or an earlier one has saved. There, only the exit code counts when a
+    /// program catches a <see cref="FailedStart"/>.
+    /// </summary>
+    public bool JudgesFailedStarts { get; init; } = true;
+
     public FaultKinds Faults { get; init; } = FaultNames.Usual;
 
     /// <summary>The time for which faults occur.</summary>

@@ -53,6 +53,7 @@ internal sealed class ProgramProcess
         Console = new ProcessConsole(this);
         Signals = new ProcessSignals(this);
         Start = new StartWatch(Scheduler);
+        FailedStart = host.JudgesFailedStarts ? new FailedStart(this) : null;
         _frameworkStatics = host.SharedStatics ?? new FrameworkStatics();
         _runItem = RunItem;
         _runItemInside = static item =>
@@ -122,6 +123,9 @@ internal sealed class ProgramProcess
 
     /// <summary>True if the process is about to end, because one of its background services has thrown.</summary>
     public bool HasFailedService { get; set; }
+
+    /// <summary>Null if only the exit code counts.</summary>
+    public FailedStart? FailedStart { get; }
 
     /// <summary>The time from the start of the world to that of the process.</summary>
     public long StartTicks { get; }

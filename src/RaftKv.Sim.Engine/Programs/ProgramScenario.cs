@@ -17,6 +17,9 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
     /// <summary>The loaded programs. Only a worker has them.</summary>
     public LoadedPrograms? Code { get; init; }
 
+    /// <summary>Where the next run in this worker stops; null: nowhere.</summary>
+    public Breakpoint? Breakpoint { get; set; }
+
     internal override string Name => FileName;
 
     internal override string Command => command;
@@ -47,6 +50,6 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
         var seeded = options.SeedVariable is { } name
             ? options with { Environment = Variables.With(options.Environment, name, $"{run.Seed}") }
             : options;
-        new ProgramSimulation(seeded, run, settings.Faults, Code!).Run();
+        new ProgramSimulation(seeded, run, settings.Faults, Code!).Run(Breakpoint);
     }
 }

@@ -28,6 +28,7 @@ internal sealed class ProgramSimulation
     private readonly PropertyChecks? _checks;
     private readonly FrameworkStatics? _sharedStatics;
     private bool _isClientDone;
+    private bool _hasStopped;
     private int _operations;
     private int _unknownOperations;
 
@@ -59,15 +60,27 @@ internal sealed class ProgramSimulation
         };
     }
 
-    public void Run()
+    public void Run(Breakpoint? breakpoint)
     {
+        if (breakpoint is not null)
+            _world.After(breakpoint.At, () => StopAt(breakpoint));
         _run.HasMildClocks = !_options.HasFirstRules;
         foreach (var node in _world.Nodes)
             node.Time.Epoch = (_options.Date ?? Rules.DefaultDate).ToUniversalTime();
         _databases.ForEach(node => node.Start());
         if (_setups.Count == 0 || SetUp())
             RunPrograms();
+        if (breakpoint is not null && !_hasStopped)
+            StopAt(breakpoint);
         End();
+    }
+
+    private void StopAt(Breakpoint breakpoint)
+    {
+        _hasStopped = true;
+        foreach (var database in _postgres)
+            database.ShowClock();
+        breakpoint.Stop(_world.Scheduler.NowTicks);
     }
 
     private void AddServer(ServiceOptions service, string name, int copy, LoadedPrograms code)
@@ -96,6 +109,7 @@ internal sealed class ProgramSimulation
         }
 
         host.Restarts = service.Restarts || _options.Restarts;
+        host.JudgesFailedStarts = _options.JudgesFailedStarts;
         ExpectSuccess(host, "programs succeed");
         if (service.Setup is { } setup)
             _setups.Add((host, service.Split(setup, copy)));
@@ -187,10 +201,11 @@ internal sealed class ProgramSimulation
         _checks?.IsRepaired = true;
         Repair(_world.Nodes);
         ExcuseStartsUntil(_world.Scheduler.NowTicks);
+        var servers = new StuckServers(_hosts.FindAll(host => host.Checks is null), _world.Scheduler);
         if (_options.Client is null)
             _world.RunFor(_faults.Duration / 4);
         else if (!AwaitRecovery() && _world.Failure is null)
-            FailForLackOfProgress();
+            FailForLackOfProgress(servers);
         try
         {
             if (_options.History is { } history && _world.Failure is null)
@@ -250,7 +265,7 @@ internal sealed class ProgramSimulation
         return _world.RunUntil(() => _isClientDone, rest);
     }
 
-    private void FailForLackOfProgress()
+    private void FailForLackOfProgress(StuckServers servers)
     {
         var when = $"{Seconds.Duration(_options.Recovery)} after everything was repaired";
         if (_checks!.Unsettled.FirstOrDefault() is ({ } property, var why))
@@ -258,12 +273,15 @@ internal sealed class ProgramSimulation
         else
             Fail("progress after the faults",
                 $"the client has not ended {when}; its last output: {_hosts[^1].LastOutput}");
+        foreach (var note in servers.Describe())
+            Unsupported.Hint(note);
         var jumped = _world.Nodes.MaxBy(node => node.Time.LongestJump)!;
         if (jumped.Time.LongestJump > _options.Recovery)
             Unsupported.Hint(
                 $"the wall clock of {jumped} has jumped by {Seconds.Duration(jumped.Time.LongestJump)}, so work that "
                 + "it has scheduled may not be due yet. --faults all,-clocks makes no jumps.");
-        Unsupported.Hint("if the system needs longer to recover, use WithRecovery or --recovery.");
+        if (!servers.KeepsFailing)
+            Unsupported.Hint("if the system needs longer to recover, use WithRecovery or --recovery.");
     }
 
     /// <summary>Checks a history that the client has written to its disk.</summary>

@@ -89,6 +89,10 @@ internal static class Program
                 return await Lifetime.RunAsync(args[3]);
             case "worker":
                 return await Workers.RunAsync(args[3]);
+            case "guarded":
+                return await GuardedMain.RunAsync(args[3], int.Parse(args[4]));
+            case "complains":
+                return await Workers.ComplainAsync(int.Parse(args[3]));
             case "hashes":
                 return Workers.Hash();
             case "callbacks":

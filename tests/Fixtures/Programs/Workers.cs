@@ -23,6 +23,23 @@ internal static class Workers
         return 0;
     }
 
+    /// <summary>Logs a frequent error before the repair at 20 s, and then two others.</summary>
+    public static async Task<int> ComplainAsync(int seconds)
+    {
+        for (var line = 0; line < 500; line++)
+            Console.WriteLine("[12:00:00 ERR] the database is away");
+        await Task.Delay(20_500);
+        for (var order = 1; order <= seconds; order++)
+        {
+            Console.WriteLine($"fail: Shop[0]\n      order {order}: the channel is closed");
+            if (order % 2 == 0)
+                Console.WriteLine("fail: Shop[0]\n      the cache is cold");
+            await Task.Delay(1000);
+        }
+
+        return 0;
+    }
+
     /// <summary>Computes for ever, mostly inside the framework.</summary>
     public static int Hash()
     {

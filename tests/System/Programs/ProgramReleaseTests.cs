@@ -40,13 +40,14 @@ public sealed class ProgramReleaseTests
             Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
     }
 
-    /// <summary>Today, the first would have more time, and the second would pass.</summary>
+    /// <summary>Today, the first would have more time, and the others would pass.</summary>
     [ProgramTheory]
-    [InlineData("late.json", "has not ended 60 s after")]
-    [InlineData("sigterm.json", "TaskCanceledException")]
-    public void A_schedule_of_release_0_5_0_keeps_its_rules(string name, string violation)
+    [InlineData("8a6ae6b", "late.json", "has not ended 60 s after")]
+    [InlineData("8a6ae6b", "sigterm.json", "TaskCanceledException")]
+    [InlineData("dd800ef", "guarded.json", "has ended with exit code 1")]
+    public void A_schedule_of_a_release_keeps_its_rules(string release, string name, string violation)
     {
-        var file = ScheduleFile.Read(SavedScheduleTests.PathOf(name, "8a6ae6b"), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(SavedScheduleTests.PathOf(name, release), ClusterScenario.Instance);
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
 
         var result = (file.Schedule with { Scenario = scenario }).Run();

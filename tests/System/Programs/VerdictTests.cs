@@ -52,6 +52,101 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.Contains("SocketException", result.Lines(TraceKind.Exit).First(), StringComparison.Ordinal);
     }
 
+    [ProgramTheory]
+    [InlineData("throws 0")]
+    [InlineData("throws 1")]
+    [InlineData("constructor 0")]
+    [InlineData("migration 0")]
+    public void A_failed_start_fails_the_seed_although_Main_catches_it(string way)
+    {
+        var result = workers.Run(Alone("guarded", way), 1).Single();
+
+        Assert.Matches("^no unhandled exception: .*a bug in the start.*\nNote: node1 could not", result.Violation);
+        Assert.Contains("at RaftKv.Programs.GuardedMain", result.Stack, StringComparison.Ordinal);
+    }
+
+    [ProgramTheory]
+    [InlineData("retries 0")]
+    [InlineData("job 0")]
+    public void A_program_that_handles_the_failure_may_end(string way)
+    {
+        var result = workers.Trace(Alone("guarded", way), seeds: 1).Single();
+
+        Assert.Null(result.Violation);
+        Assert.Equal(["exits with code 0"], result.Lines(TraceKind.Exit));
+    }
+
+    [ProgramTheory]
+    [InlineData("starts-slowly 1", 1)]
+    [InlineData("cancels-its-stop 1", 1)]
+    [InlineData("retries-late 1", ProcessSignals.Terminated)]
+    public void SIGTERM_excuses_what_Main_catches(string way, int code)
+    {
+        var result = workers.Trace(Alone("guarded", way) with { Faults = FaultKinds.Stops }, seeds: 20)
+            .First(each => each.Lines(TraceKind.Exit).Any());
+
+        Assert.Null(result.Violation);
+        Assert.Equal($"exits with code {code}", result.Lines(TraceKind.Exit).First());
+        Assert.NotEmpty(result.Lines(TraceKind.Start).Skip(1));
+    }
+
+    [ProgramFact]
+    public void A_missing_broker_excuses_what_Main_catches_until_the_repair()
+    {
+        var options = Alone("guarded", "joins 0") with { Services = [SmallSystems.Bus] };
+
+        var result = workers.Run(options, 1).Single();
+
+        Assert.StartsWith("no unhandled exception: SocketException", result.Violation, StringComparison.Ordinal);
+        Assert.True(result.FailedAtTicks > options.Duration.Ticks, result.Violation);
+    }
+
+    [ProgramFact]
+    public void A_failure_of_progress_shows_the_most_repeated_error_since_the_repair_in_place_of_advice()
+    {
+        var notes = NotesOfLateClient(Alone("complains", "1000"));
+
+        Assert.Matches("^node1 has logged this 60 times, .* order 60: the channel is closed$", Assert.Single(notes));
+    }
+
+    [ProgramFact]
+    public void A_failure_of_progress_first_names_the_server_that_has_ended() => Assert.Collection(
+        NotesOfLateClient(Alone("complains", "3")),
+        note => Assert.Matches("^node1 has ended, and stays down; its last output: order 3", note),
+        note => Assert.Matches("^node1 has logged this 3 times", note),
+        note => Assert.Matches("--recovery", note));
+
+    [ProgramFact]
+    public void A_failure_of_progress_names_a_server_that_crashes_again_and_again() => Assert.Collection(
+        NotesOfLateClient(Alone("uses", "name") with { Restarts = true }),
+        note => Assert.Matches(@"^node1 has ended and started again \d+ times", note),
+        note => Assert.Matches("unhandled exception: FileNotFoundException", note));
+
+    [ProgramTheory]
+    [InlineData("version", "xUnit.net")]
+    [InlineData("assembly-name", "xunit.assert")]
+    [InlineData("network-changes", "True")]
+    public void What_popular_packages_ask_at_their_start_fails_no_seed(string feature, string answer)
+    {
+        var result = workers.Trace(Alone("uses", feature), seeds: 1).Single();
+
+        Assert.Null(result.Violation);
+        Assert.StartsWith(answer, result.Lines(TraceKind.Output).Last(), StringComparison.Ordinal);
+    }
+
+    [ProgramFact]
+    public void A_replay_that_no_longer_fails_asks_for_a_sweep()
+    {
+        using var folder = new TemporaryDirectory();
+        var failure = SeedResult.Broken(1, "any") with { Property = "the stock adds up" };
+        ScheduleFile.Of(Alone("late", "1").ScheduleOf(1), failure, []).Write(folder.File("run.json"));
+        using var output = new StringWriter();
+
+        Assert.Equal(ExitCode.Good, SimCommandLine.Run(["replay", folder.File("run.json")], output, output));
+
+        Assert.Contains("Check a fix with a sweep", $"{output}", StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_time_out_or_an_error_beside_the_cancellation_is_no_cancellation()
     {
@@ -150,11 +245,19 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
         Assert.StartsWith(refusal, Assert.Single($"{error}".Trim().Split('\n')), StringComparison.Ordinal);
     }
 
-    private static ProgramOptions Worker(string way) =>
-        OrdinaryPrograms.Options("worker", FaultKinds.None, withClient: false) with
+    private string[] NotesOfLateClient(ProgramOptions server)
+    {
+        var system = server with { Client = server.Program, ClientArguments = "late 0 1 1000" };
+        return workers.Run(system, 1).Single().Violation!.Split("\nNote: ")[1..];
+    }
+
+    private static ProgramOptions Worker(string way) => Alone("worker", way);
+
+    private static ProgramOptions Alone(string name, string arguments) =>
+        OrdinaryPrograms.Options(name, FaultKinds.None, withClient: false) with
         {
             Nodes = 1,
-            Arguments = $"worker 1 1 {way}",
+            Arguments = $"{name} 1 1 {arguments}",
         };
 
     private static ProgramOptions Late(int seconds) =>

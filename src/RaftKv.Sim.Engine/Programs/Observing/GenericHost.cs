@@ -12,6 +12,7 @@ namespace RaftKv.Sim.Programs;
 internal static class GenericHost
 {
     private const string HostBuilt = "HostBuilt";
+    private const string HostType = "Microsoft.Extensions.Hosting.Internal.Host";
 
     public static void Install()
     {
@@ -26,7 +27,16 @@ internal static class GenericHost
 
     /// <summary>Returns whether a host has begun to start its services, and has not reported its start.</summary>
     public static bool IsStarting(object host) =>
-        Read(host, "_hostedServices") is not null && !HasSignalled(host, "_startedSource");
+        Read(host, "_hostedServices") is not null && !HasStarted(host);
+
+    public static bool HasStarted(object host) => HasSignalled(host, "_startedSource");
+
+    public static bool IsRunning(object host) => HasStarted(host) && !HasSignalled(host, "_stoppingSource");
+
+    /// <summary>Returns whether an exception has come through an asynchronous method of the host.</summary>
+    public static bool HasPassed(Exception thrown, string method) =>
+        $"{new StackTrace(thrown)}".Contains($" {HostType}.{method}(", StringComparison.Ordinal)
+        || (thrown is AggregateException { InnerException: { } inner } && HasPassed(inner, method));
 
     private static void Remember(KeyValuePair<string, object?> written)
     {
@@ -41,6 +51,8 @@ internal static class GenericHost
         using var outside = HookTable.Leave();
         if (process.GenericHosts.Exists(host => StopsFor(host, thrown)))
             process.Host.ServiceFailed(process, thrown);
+        else
+            process.FailedStart?.Thrown(thrown);
     }
 
     private static bool StopsFor(object host, Exception thrown)

@@ -48,13 +48,13 @@ internal sealed class PostgresControl : IDisposable
         }
     }
 
-    /// <summary>Sets the times that functions.sql reads for one process.</summary>
-    public void SetClocks(Backend backend, params ReadOnlySpan<DateTimeOffset> times)
+    /// <summary>Sets the times that functions.sql reads for one process. The superuser reads those of 0.</summary>
+    public void SetClocks(int pid, params ReadOnlySpan<DateTimeOffset> times)
     {
         var text = new StringBuilder();
         foreach (var time in times)
             text.Append(CultureInfo.InvariantCulture, $"{time.UtcDateTime:yyyy-MM-dd HH:mm:ss.ffffff}+00");
-        RandomAccess.Write(_clocks, Encoding.ASCII.GetBytes($"{text}"), (long)backend.Pid * text.Length);
+        RandomAccess.Write(_clocks, Encoding.ASCII.GetBytes($"{text}"), (long)pid * text.Length);
     }
 
     /// <summary>

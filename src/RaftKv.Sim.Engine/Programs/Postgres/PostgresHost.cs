@@ -58,6 +58,13 @@ internal sealed class PostgresHost : IDisposable
         }
     }
 
+    /// <summary>Lets <c>now()</c> return the host's present time to a user of <c>psql</c>.</summary>
+    public void ShowClock()
+    {
+        var now = Node.Time.GetUtcNow();
+        Control.SetClocks(pid: 0, now, now, now);
+    }
+
     public void Dispose()
     {
         EndSessions();

@@ -80,6 +80,10 @@ internal sealed class PostgresServer : IDisposable
             .OrderByDescending(folder => int.TryParse(Path.GetFileName(folder), out var version) ? version : 0)
             .Select(folder => Path.Combine(folder, "bin"));
 
+    /// <summary>Returns the command with which a user can read a database of this server.</summary>
+    public string PsqlCommand(string database) => $"psql 'host={Folder} port=5432 user=simulator_admin "
+        + $"dbname={database} options=--default_transaction_read_only=on'";
+
     /// <summary>Starts the server again with empty databases, and waits until it is ready.</summary>
     /// <returns>Why it has not started; null if it has.</returns>
     public string? Reset()

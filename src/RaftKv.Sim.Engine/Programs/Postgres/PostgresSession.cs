@@ -98,7 +98,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
     public void Resume()
     {
         _timeout?.Dispose();
-        host.Control.SetClocks(_backend!, _transactionStart, _statementStart, Clock.GetUtcNow());
+        host.Control.SetClocks(_backend!.Pid, _transactionStart, _statementStart, Clock.GetUtcNow());
         IsWaiting = !host.Control.Run(_backend!, isStopped: IsWaiting);
         if (IsWaiting)
             LimitWait();

@@ -8,8 +8,10 @@ ALTER FUNCTION pg_catalog.gen_random_uuid() RENAME TO real_gen_random_uuid;
 ALTER FUNCTION pg_catalog.pg_sleep(float8) RENAME TO real_pg_sleep;
 -- PostgresControl writes three times for each process: of its transaction, of its statement, and the present one.
 CREATE FUNCTION pg_catalog.simulated_clock(which int) RETURNS timestamptz LANGUAGE plpgsql SECURITY DEFINER AS $$
+DECLARE
+    pid int = CASE WHEN session_user = 'simulator_admin' THEN 0 ELSE pg_catalog.pg_backend_pid() END;
 BEGIN
-    RETURN pg_catalog.pg_read_file('simulated_clocks', (pg_catalog.pg_backend_pid() * 3::int8 + which) * 29, 29);
+    RETURN pg_catalog.pg_read_file('simulated_clocks', (pid * 3::int8 + which) * 29, 29);
 END $$;
 CREATE FUNCTION pg_catalog.now() RETURNS timestamptz LANGUAGE sql STABLE RETURN simulated_clock(0);
 CREATE FUNCTION pg_catalog.transaction_timestamp() RETURNS timestamptz LANGUAGE sql STABLE RETURN simulated_clock(0);

@@ -80,9 +80,11 @@ internal static class ProgramWorker
             // The terminal sends Ctrl+C to this process, too. Its parent decides whether the seed may finish, and then
             // closes the input. But a seed in a debugger may never finish.
             _ = Signal(Interrupt, request.BreakAt is null ? Ignore : DefaultAction);
-            if (request.BreakAt is not null)
+            if (request.UsesDebugger)
                 WaitForDebugger();
             var scenario = request.Options is { } other ? ScenarioOf(settings with { Options = other }) : own;
+            Action<long> stop = request.UsesDebugger ? _ => Debugger.Break() : WaitForUser;
+            scenario.Breakpoint = request.BreakAt is { } moment ? new Breakpoint(moment, stop) : null;
             framework.Restore();
             watchdog.Limit = scenario.Options.CpuLimit;
             RunValues.AreRecorded = request.RecordsValues;
@@ -96,6 +98,16 @@ internal static class ProgramWorker
         }
 
         End(0);
+
+        void WaitForUser(long ticks)
+        {
+            watchdog.IsSuspended = true;
+            results.WriteLine(ticks);
+            results.Flush();
+            if (requests.ReadLine() is null)
+                End(0);
+            watchdog.IsSuspended = false;
+        }
     }
 
     private static ProgramScenario ScenarioOf(WorkerSettings settings) =>
@@ -105,8 +117,6 @@ internal static class ProgramWorker
     private static SeedResult Run(ProgramScenario scenario, WorkerRequest request)
     {
         var run = new ScenarioRun(request.ScheduleOf(scenario), request.RecordsTrace, request.RecordsIncidents, null);
-        if (request.BreakAt is { } moment)
-            run.World.After(moment, Debugger.Break);
         using var witness = new Witness(run.World, scenario.Options);
         scenario.Play(run, request.Settings);
         return Unsupported.WithNotes(witness.Complete(run.Result()));

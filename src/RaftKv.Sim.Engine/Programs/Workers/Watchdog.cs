@@ -51,6 +51,9 @@ internal sealed class Watchdog
     /// <inheritdoc cref="ProgramOptions.CpuLimit"/>
     public required TimeSpan Limit { get; set; }
 
+    /// <summary>True while the run waits for its user.</summary>
+    public bool IsSuspended { get; set; }
+
     private string Reason =>
         $"code on {ProgramProcess.Current?.Loop.Name} has computed for {Seconds.Duration(Limit)}, and neither ends nor "
         + "blocks. If it needs longer, use WithCpuLimit or --cpu-limit.";
@@ -102,7 +105,7 @@ internal sealed class Watchdog
             Thread.Sleep(500);
             // The start of a large program is one long callback, in which the runtime mostly compiles.
             var (now, cpu) = (Environment.TickCount64, Environment.CpuUsage.TotalTime - JitInfo.GetCompilationTime());
-            if (_carriers.Progress != last || !_carriers.IsRunning || Debugger.IsAttached)
+            if (_carriers.Progress != last || !_carriers.IsRunning || IsSuspended || Debugger.IsAttached)
             {
                 (last, since, cpuSince, isInterrupted) = (_carriers.Progress, now, cpu, false);
                 continue;

@@ -66,6 +66,9 @@ internal sealed class WorkerProcess : ISeedRunner
         ("DOTNET_hostBuilder__reloadConfigOnChange", "false"), // no file watchers
     ];
 
+    /// <summary>The commands with which a user can read the databases of a run that stands still.</summary>
+    public IEnumerable<string> PsqlCommands => _databases.Select(database => database.Value.PsqlCommand(database.Key));
+
     /// <summary>Returns a function that creates workers, for the threads of a sweep.</summary>
     public static Func<ISeedRunner> Factory(ProgramOptions options, Action<string> progress, bool runsTwice = false)
     {
@@ -109,8 +112,12 @@ internal sealed class WorkerProcess : ISeedRunner
         Stop();
         _process = Start(isDebugged: true);
         waiting(_process.Id);
-        return Run(WorkerRequest.Of(schedule) with { BreakAt = breakAt });
+        return Run(WorkerRequest.Of(schedule) with { BreakAt = breakAt, UsesDebugger = true });
     }
+
+    /// <summary>Runs one schedule, and stops it once without a debugger.</summary>
+    public SeedResult Run(Schedule schedule, Breakpoint breakpoint) =>
+        Run(WorkerRequest.Of(schedule) with { BreakAt = breakpoint.At }, mayRepeat: false, breakpoint);
 
     public void Dispose()
     {
@@ -129,7 +136,7 @@ internal sealed class WorkerProcess : ISeedRunner
 
     public SeedResult Run(WorkerRequest request) => Run(request, mayRepeat: true);
 
-    private SeedResult Run(WorkerRequest request, bool mayRepeat)
+    private SeedResult Run(WorkerRequest request, bool mayRepeat, Breakpoint? breakpoint = null)
     {
         _process?.Refresh();
         if (_process is { HasExited: false, WorkingSet64: > MostBytes })
@@ -138,7 +145,14 @@ internal sealed class WorkerProcess : ISeedRunner
         if (_databases.Values.Select(database => database.Reset()).OfType<string>().FirstOrDefault() is { } problem)
             return SeedResult.Broken(request.Seed, problem);
         var line = JsonSerializer.Serialize(request, WorkerRequest.Json);
-        if (Ask(_process, line) is { } answer)
+        var answer = Ask(_process, line);
+        if (breakpoint is not null && long.TryParse(answer, CultureInfo.InvariantCulture, out var ticks))
+        {
+            breakpoint.Stop(ticks);
+            answer = Ask(_process, "");
+        }
+
+        if (answer is not null)
             return Read(answer);
         var (code, end) = DescribeEnd();
         if (code == ProgramWorker.Stuck)

@@ -26,8 +26,14 @@ internal sealed record WorkerRequest(
     /// <summary>Whether the answer has the incidents.</summary>
     public bool RecordsIncidents { get; init; }
 
-    /// <summary>If not null, the worker waits for a debugger, and stops in it at this virtual time.</summary>
+    /// <summary>The time of a <see cref="Breakpoint"/>; null: there is none.</summary>
     public TimeSpan? BreakAt { get; init; }
+
+    /// <summary>
+    /// Whether the worker waits for a debugger, and stops in it. Otherwise it stops by writing the time in ticks as a
+    /// line, and waits for a line of input.
+    /// </summary>
+    public bool UsesDebugger { get; init; }
 
     public static WorkerRequest Of(Schedule schedule) =>
         new(schedule.Seed, schedule.Settings, schedule.Plan, schedule.Noise, schedule.Until, schedule.Branch);

@@ -1,0 +1,35 @@
+using System.Text.RegularExpressions;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>Reads a line of a console in the usual formats of .NET's logger, Serilog, NLog and log4net.</summary>
+internal static partial class LogLine
+{
+    /// <summary>Returns whether a line has the level of an error or a higher one, or names an exception.</summary>
+    public static bool IsError(string line) => Error().IsMatch(line) || IsFatal(line);
+
+    public static bool IsFatal(string line) => Fatal().IsMatch(line);
+
+    /// <summary>Returns whether a line may be the message or the exception of the entry above it.</summary>
+    public static bool IsDetail(string line) => Detail().IsMatch(line);
+
+    /// <summary>Returns a text without the times, counts and identifiers in which its repetitions differ.</summary>
+    public static string WithoutNumbers(string text) => Number().Replace(text, "#");
+
+    [GeneratedRegex("""
+        ^[^A-Za-z]*(?i:fail|error|fatal): | \b(ERR|ERROR)\b | "(@l|(?i:(log)?level))":\s?"(?i:error)" | Exception(:|\s\()
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.CultureInvariant)]
+    private static partial Regex Error();
+
+    /// <summary>Only a time may precede the level, because messages of PostgreSQL contain FATAL, too.</summary>
+    [GeneratedRegex("""
+        ^[\W\dTZ]*(crit:|FTL\b|FATAL[\s|\]]) | "(@l|(?i:(log)?level))":\s?"(?i:fatal|critical)"
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.CultureInvariant)]
+    private static partial Regex Fatal();
+
+    [GeneratedRegex(@"^(\s|[\w.]+Exception\b)")]
+    private static partial Regex Detail();
+
+    [GeneratedRegex(@"\b[\w-]*\d[\w-]*", RegexOptions.CultureInvariant)]
+    private static partial Regex Number();
+}
