@@ -19,6 +19,10 @@ jobs:
             run: sudo apt-get update && sudo apt-get install -y etcd-server && dotnet run --project tools/Torture -- loads
           - name: program
             run: dotnet run --project src/RaftKv.Sim -- sweep --program --seeds 1..500
+          - name: packages
+            run: tools/Packages/run
+          - name: findings
+            run: sudo apt-get update && sudo apt-get install -y postgresql && tools/Findings/check
           - name: scenarios
             run: RAFTKV_SCENARIO_SEEDS=20 RAFTKV_HEAP_LOADS=200 dotnet test tests/Scenarios --filter "Labs|Ours|HeapAccountTests"
           - name: upgrade
