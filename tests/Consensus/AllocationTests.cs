@@ -1,4 +1,3 @@
-using RaftKv.Bench;
 using RaftKv.Consensus;
 using Xunit;
 
