@@ -134,6 +134,7 @@ public class CodecTests
                 Faults = ["a fault"],
                 Warnings = ["a warning", "another"],
                 IsShortOfMemory = true,
+                HasLostFiles = true,
             };
             var reply = new KvReply(KvStatus.Ok) { Server = status };
             Assert.True(ReplyCodec.TryRead(Body(ReplyCodec.Write(new FrameWriter(), 1, reply)), out var read, out _));
