@@ -77,6 +77,28 @@ public sealed class BusyLinkScenarios
         Assert.Equal(hasEntries, Leader.Raft.Role == Role.Leader);
     }
 
+    [Theory]
+    [InlineData(10, Role.Leader)]
+    [InlineData(75, Role.PreCandidate)]
+    public void Heartbeats_that_have_piled_up_keep_a_leader_only_while_they_catch_up(int pauseMs, Role role)
+    {
+        var queued = new List<Message>();
+        _cluster.Lose = message =>
+        {
+            queued.Add(message);
+            return true;
+        };
+        Transmit(_current, seconds: 10);
+
+        foreach (var heartbeat in queued.FindAll(message => message.From == Id(1) && message.To == Id(2)).Take(100))
+        {
+            _cluster.Pass(TimeSpan.FromMilliseconds(pauseMs));
+            Leader.Acknowledge(heartbeat);
+        }
+
+        Assert.Equal(role, Leader.Raft.Role);
+    }
+
     [Fact]
     public void A_transfer_waits_while_the_successor_receives_the_backlog()
     {

@@ -55,6 +55,16 @@ public sealed partial class Raft
         }
     }
 
+    /// <summary>
+    /// The heartbeats that have piled up behind a backlog need the link, too. Each response earns a quarter of an
+    /// interval. So responses that catch up quickly keep the leader, and those that are merely late do not.
+    /// </summary>
+    private void NoteNextRound(Progress follower, long round)
+    {
+        var earned = Math.Min(_now, follower.FollowedAt + (_options.HeartbeatInterval.Ticks / 4));
+        follower.Followed(Math.Max(earned, _rounds.BegunAt(round)));
+    }
+
     private bool MayWaitBehindOtherGroups(long since) =>
         _now - since < _options.ElectionTimeout.Ticks * TimeoutsBehindOtherGroups;
 }

@@ -152,9 +152,10 @@ public sealed partial class Raft
         var reply = message.AppendReply;
         if (!AnswersRequest(message) || reply.Round > _rounds.Last)
             return;
+        if (reply.Round > follower.Round && !reply.IsBlank)
+            NoteNextRound(follower, reply.Round);
         // A follower that has lost its disk may have voted for another leader. Its response confirms no round.
         follower.Answered(reply.IsBlank || follower.HasLostEntries ? 0 : reply.Round, _now);
-        follower.Followed(_rounds.BegunAt(follower.Round));
         ConfirmRounds();
         if (follower.State == ReplicationState.Snapshot)
             follower.SnapshotProgress.HeartbeatAnswered(message.Number, _now);

@@ -20,6 +20,7 @@ internal sealed class BottleneckRig
     private const double MostBytesFactor = 1.5;
 
     private readonly SimNode _host;
+    private long _bytesOfClients;
 
     public BottleneckRig(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     {
@@ -29,6 +30,9 @@ internal sealed class BottleneckRig
         ElectionTimeout = configuration.ElectionTimeout;
         Value = new byte[HasNarrowLinks ? (int)(BottleneckSettings.BytesPerSecond * Settings.Step.TotalSeconds) : 1000];
         _host = world.AddNode("clients", _ => { });
+        // A client must not repeat a write that waits behind the members' links either.
+        if (Settings.Place == BottleneckPlace.MemberLinks)
+            world.Network.Rules.Add(CountBytesOfClients);
         if (Settings.Client != BottleneckClient.Clerk)
         {
             cluster.ServerStarted += (host, server, options, platform) => cluster.Machines[host].Services =
@@ -94,6 +98,7 @@ internal sealed class BottleneckRig
     /// <summary>Limits the links of the bottleneck in both directions, and counts their bytes anew.</summary>
     public void LimitLinks(int bytesPerSecond, TimeSpan roundTrip = default)
     {
+        _bytesOfClients = 0;
         foreach (var links in LinksOfEachWire())
         {
             var wire = links[0].Wire ?? new SharedWire(World.Scheduler);
@@ -138,7 +143,7 @@ internal sealed class BottleneckRig
     /// <summary>Requires that no link has got much more than these bytes since <see cref="LimitLinks"/>.</summary>
     public void RequireSentOnce(long neededBytes, string work)
     {
-        var bytes = LinksOfEachWire().Max(links => links[0].Wire!.Bytes);
+        var bytes = Math.Max(_bytesOfClients, LinksOfEachWire().Max(links => links[0].Wire!.Bytes));
         Require(
             bytes <= MostBytesFactor * neededBytes, "work that progresses is not repeated",
             $"a link has got {bytes} bytes for {work} of {neededBytes}");
@@ -151,6 +156,13 @@ internal sealed class BottleneckRig
         if (Settings.Place == BottleneckPlace.ClientLinks)
             return [[.. members.Select(to => LinkOf(_host, to))], [.. members.Select(each => LinkOf(each, _host))]];
         return members.SelectMany(sender => members.Except([sender]), (sender, to) => new[] { LinkOf(sender, to) });
+    }
+
+    private RuleAction CountBytesOfClients(in Transmission transmission)
+    {
+        if (transmission.From == _host.Index)
+            _bytesOfClients += transmission.Frames.Length;
+        return RuleAction.Pass;
     }
 
     private Link LinkOf(SimNode from, SimNode to) => World.Network.Link(from.Index, to.Index);
