@@ -86,6 +86,18 @@ public sealed class ClassShadowTests
     });
 
     [Fact]
+    public void No_version_waits_for_a_shadow_that_was_dropped_at_the_start() => Run(async lab =>
+    {
+        await lab.Client<Names>().CallAsync(n => n.Add(new string('a', 370_000)));
+        await lab.RestAsync();
+        lab.Cluster.Servers.ForEach(server => server.Replica.Snapshots.TakeNow());
+        await lab.RestAsync();
+        await lab.DeployAsync<MoreFields>(1, 2, 3);
+        Assert.Equal([3, 3, 3], lab.Versions);
+        Assert.Equal(2, await lab.Client<Names>().CallAsync(n => n.Add("b")));
+    });
+
+    [Fact]
     public void Commands_wait_when_too_many_are_queued_for_the_shadow() => Run(async lab =>
     {
         var follower = lab.Cluster.Follower;

@@ -57,12 +57,12 @@ public sealed class NamedNumberTests
         Assert.Empty(lab.Faults);
         Assert.Equal(lab.Server(2).StateMachine.StateHash, lab.Server(1).StateMachine.StateHash);
         Assert.Equal(1, ((ClassInstance)lab.Server(1).StateMachine.State.Class.Object.Instance).Timers.Count);
+        Assert.Null(lab.Server(1).StateMachine.State.Class.Logged);
     });
 
     /// <summary>Lets a server run one command as release 0.6.0 does.</summary>
     private static void ThrowAtNewNames(ClassState state, long command)
     {
-        state.ReplayEnd = new(long.MaxValue);
         state.Logged = new LoggedResults();
         state.Logged.Add(new ClassStamp(1, new(1), command, [ClassMethod.HashOfUnstorable]));
     }

@@ -45,6 +45,7 @@ internal sealed class ClassServer : IDisposable
         State.ReplayEnd = replica.Raft.LastIndex;
         if (_class.Newest.Number > State.Version.Number)
             State.Logged = ReadResults(replica.Raft);
+        ForgetReplayedResults();
         var worker = State.Object.Worker;
         worker.RunOnWorker = serving.RunOnWorker;
         worker.Failed += replica.Fail;
@@ -94,7 +95,7 @@ internal sealed class ClassServer : IDisposable
     public void Start(NodeHealth nodeHealth)
     {
         Leader.CheckNow();
-        State.Object.Shadow?.Resume();
+        State.Object.ResumeShadow();
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
         _skipped.Check();
@@ -150,6 +151,12 @@ internal sealed class ClassServer : IDisposable
         return results;
     }
 
+    private void ForgetReplayedResults()
+    {
+        if (State.Commands >= State.Logged?.LastConfirmed)
+            State.Logged = null;
+    }
+
     private ClassReport Report() => new(
         State.Version.Number, _class.Newest.Number > State.Version.Number ? _class.Newest : HostedVersion.None,
         Health.OwnDifference ?? "", Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()));
@@ -160,6 +167,7 @@ internal sealed class ClassServer : IDisposable
 
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
+        ForgetReplayedResults();
         _obsolete.OnApplied(index, command.Request);
         _skipped.Check();
         Leader.OnApplied(command);
@@ -184,7 +192,7 @@ internal sealed class ClassServer : IDisposable
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
         _skipped.Check();
-        State.Object.Shadow?.Resume();
+        State.Object.ResumeShadow();
         ((IReplicaLoop)_replica).ScheduleTurn();
     }
 }
