@@ -78,8 +78,7 @@ internal sealed class ClassServers : RepeatingFaults
         foreach (var server in _cluster.Machines.Select(machine => machine.Server).OfType<KvServer>())
         {
             var hosted = server.StateMachine.State.Class.Object;
-            // A shadow may end only for lack of memory.
-            var problem = hosted.SnapshotProblem ?? (RoomBytes == 0 ? hosted.ShadowProblem : null);
+            var problem = hosted.SnapshotProblem ?? (hosted.HasShadowFailed ? hosted.ShadowProblem : null);
             if ((server.Class?.Health.OwnDifference ?? problem) is { } alarm)
                 World.Fail("servers with equal states raise no alarm", alarm);
         }

@@ -24,7 +24,7 @@ internal sealed class Census
     [
         // They follow the log and its files.
         "ConfigurationHistory", "OpenDisk", "SegmentList", "GroupLog._parts", "SnapshotStore._files",
-        "GuardedDisk._files",
+        "GuardedDisk._files", "LoggedResults",
 
         // They follow the data.
         "ValueMemory", "ScratchSpace", "ClientSessions", "ClientSession", "Role", "HistoryRetention", "ChangedLeases",
