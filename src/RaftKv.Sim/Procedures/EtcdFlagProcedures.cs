@@ -149,8 +149,11 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
     }
 
     /// <summary>Starts a member with flags that name all present members, and would let it found a cluster.</summary>
-    public IOException? TryRestart(Machine node) =>
-        TryStart(node, _flags[node] with { Initial = [.. Nodes], IsNew = true });
+    public IOException? TryRestart(Machine node)
+    {
+        Configure(node, _flags[node] with { Initial = [.. Nodes], IsNew = true });
+        return node.TryServe(others: Nodes);
+    }
 
     private static bool IsKnown(Machine node) => node.Server?.Replica.Raft is { } raft
         && MemberProfile.Of(raft.ConfigurationAt(raft.CommitIndex).Find(raft.Id)) is { HasRun: true };

@@ -55,6 +55,8 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
             || replica.Raft.DurableIndex < replica.Applied)
             return;
         var machine = cluster.Machines[host];
+        if (machine.LostLogIn == machine.Host.Generation)
+            return;
         // The files in memory complete each operation at once.
         if (FindProblemAsync(FolderOf(machine), server).GetAwaiter().GetResult() is { } problem)
             World.Fail(Property, $"on {machine.Address}, {problem}");

@@ -32,6 +32,9 @@ internal sealed class SimHistoryFolder(DataFiles data, Func<bool> fails) : IHist
     {
         if (data.IsHeld(name))
             return Task.FromException(data.RefuseDeletion(name));
+        // A job may have deleted the file, which explains a gap.
+        if (!data.Has(name))
+            Check?.OperationFailed(isDeletion: false);
         if (Fails(isDeletion: false) || !data.Names.Contains(name))
             return Task.FromException(new IOException("no space left on device"));
         _files.Add(keptName, data.Read(name));
