@@ -68,12 +68,26 @@ internal static class Escapes
             "version" => FileVersionInfo.GetVersionInfo(other).ProductName,
             "assembly-name" => AssemblyName.GetAssemblyName(other).Name,
             "network-changes" => WatchNetwork(),
+            "many-assemblies" => LoadAllAndRead(other),
             "library" => Machine.Accelerate(),
             "file" => Assembly.LoadFrom(other),
             "bytes" => Assembly.Load(File.ReadAllBytes(other)),
             _ => Assembly.Load("xunit.assert"),
         });
         return 0;
+    }
+
+    /// <summary>Each loaded assembly takes real descriptors, until they reach the numbers of simulated ones.</summary>
+    private static string? LoadAllAndRead(string assembly)
+    {
+        string? product = null;
+        foreach (var file in $"{AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")}".Split(':'))
+        {
+            Assembly.Load(Path.GetFileNameWithoutExtension(file));
+            product = FileVersionInfo.GetVersionInfo(assembly).ProductName;
+        }
+
+        return product;
     }
 
     private static bool WatchNetwork()

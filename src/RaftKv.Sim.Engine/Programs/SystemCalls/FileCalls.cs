@@ -30,11 +30,11 @@ internal static unsafe class FileCalls
         }
 
         if (SystemFiles.TextOf(ProgramProcess.Current, files.NameOf(text)) is { } content)
-            return SystemFiles.Open(content);
+            return RealDescriptors.Lower(SystemFiles.Open(content));
         if (Real(text) is not { } real)
             return files.Open(text, flags);
         fixed (byte* full = Terminated(real))
-            return RealFiles.Open(full, flags, mode);
+            return RealDescriptors.Lower(RealFiles.Open(full, flags, mode));
     }
 
     public static int Close(nint descriptor)
@@ -49,7 +49,7 @@ internal static unsafe class FileCalls
             return 0;
         }
 
-        return IsReal(descriptor) ? RealFiles.Close(descriptor) : 0;
+        return IsReal(descriptor) ? RealDescriptors.Close(descriptor) : 0;
     }
 
     public static int Read(nint descriptor, byte* buffer, int length)

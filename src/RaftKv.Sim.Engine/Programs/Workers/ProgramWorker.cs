@@ -160,6 +160,7 @@ internal static class ProgramWorker
 
     private static void Install()
     {
+        RealDescriptors.Reserve();
         var writer = new ConsoleWriter();
         Console.SetOut(writer);
         Console.SetError(writer);
