@@ -62,6 +62,7 @@ internal sealed class ClassStateBench(int servers) : IDisposable
 
         async Task<long> TermAsync()
         {
+            await Task.WhenAll(bench._servers.Values.Select(server => server.WaitUntilIdleAsync()));
             var statuses = await Task.WhenAll(bench._addresses.Select(async one => await clerk.GetStatusAsync(one)));
             return statuses.Max(status => status.Term.Value);
         }
