@@ -17,7 +17,8 @@ internal static partial class LogLine
     public static string WithoutNumbers(string text) => Number().Replace(text, "#");
 
     [GeneratedRegex("""
-        ^[^A-Za-z]*(?i:fail|error|fatal): | \b(ERR|ERROR)\b | "(@l|(?i:(log)?level))":\s?"(?i:error)" | Exception(:|\s\()
+        ^[^A-Za-z]*(?i:fail|error|fatal): | \b(ERR|ERROR)\b | "(@l|(?i:(log)?level))":\s?"(?i:error)"
+        | Exception(:|\s\()
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.CultureInvariant)]
     private static partial Regex Error();
 
