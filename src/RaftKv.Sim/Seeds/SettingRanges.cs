@@ -19,7 +19,7 @@ internal static class SettingRanges
     private static readonly string[] _positive =
     [
         "TimeScale", "Nodes", "CallersPerClerk", "Keys", "AttemptTimeout", "MaxValueBytes", "MaxHistoryBytes",
-        "ProgressInterval", "RequestTimeout", "Window", "FirstProtocol",
+        "ProgressInterval", "RequestTimeout", "Window", "FirstProtocol", "MaxTransactionOperations",
     ];
 
     /// <returns>The first setting that is out of its range; null if there is none.</returns>
