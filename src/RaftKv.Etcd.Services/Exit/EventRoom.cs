@@ -16,7 +16,7 @@ internal sealed class EventRoom(ExitMemory memory)
     /// <summary>Both halves shrink when the node's other uses leave less than the share of events.</summary>
     private long Half => (_sharedBytes + _turnBytes + memory.FreeBytesForEvents) / 2;
 
-    /// <summary>A stream's part of the shared half. It leaves as much to each other stream, and to a newcomer.</summary>
+    /// <summary>A stream's part of the shared half. It leaves as much to each other stream and a newcomer.</summary>
     public long PartBeside(int otherStreams) => Math.Max(0, Half - _sharedBytes) / (otherStreams + 2);
 
     /// <summary>Adds to one of the halves, or subtracts from it.</summary>

@@ -3,9 +3,8 @@ namespace RaftKv.Sim.World;
 /// <content>The sending half: buffer, order, loss.</content>
 internal sealed partial class SimConnection
 {
+    private readonly PacketArrivals _arrivals;
     private long _sequence;
-    private long _firstArrivalTicks;
-    private long _lastArrivalTicks;
     private int _bufferedBytes;
 
     /// <summary>The sequence number of the first lost packet. No later packet arrives.</summary>
@@ -81,15 +80,8 @@ internal sealed partial class SimConnection
     }
 
     /// <summary>Schedules the arrival of a packet whose last byte leaves at a time.</summary>
-    public void Propagate(Packet packet, long leavesTicks, TimeSpan? delay = null)
-    {
-        var arrivalTicks = leavesTicks + (delay ?? _outgoing.DrawLatency()).Ticks;
-        _lastArrivalTicks = Math.Max(_lastArrivalTicks, arrivalTicks);
-        if (packet.Sequence == 0)
-            _firstArrivalTicks = _lastArrivalTicks;
-        packet.DueTicks = _lastArrivalTicks;
-        Scheduler.At(_lastArrivalTicks, _peer._owner.Loop, packet);
-    }
+    public void Propagate(Packet packet, long leavesTicks, TimeSpan? delay = null) =>
+        _arrivals.AddInOrder(packet, _peer._owner.Loop, leavesTicks, delay);
 
     private void CarryWithChaos(Packet packet, TimeSpan? delay)
     {
@@ -104,15 +96,8 @@ internal sealed partial class SimConnection
             Carry(packet, null);
     }
 
-    /// <summary>Sends a packet that others may overtake, and that may overtake all others but the first.</summary>
-    private void CarryOutOfOrder(Packet packet, TimeSpan? delay)
-    {
-        delay ??= _outgoing.DrawLatency()
-            + _outgoing.Choose.Exponential("reorder delay", _outgoing.Conditions.ReorderDelayMean);
-        var arrivalTicks = Math.Max(_firstArrivalTicks, Scheduler.NowTicks + delay.Value.Ticks);
-        packet.DueTicks = arrivalTicks;
-        Scheduler.At(arrivalTicks, _peer._owner.Loop, packet);
-    }
+    private void CarryOutOfOrder(Packet packet, TimeSpan? delay) =>
+        _arrivals.AddOutOfOrder(packet, _peer._owner.Loop, delay);
 
     private bool HasTrouble(string trouble, Ratio probability, string effect) =>
         _outgoing.HasTrouble(trouble, probability, _owner.Loop.Name, RemoteAddress, effect);

@@ -21,6 +21,7 @@ internal sealed partial class SimConnection : SimEvent, IConnection
         _fabric = fabric;
         _owner = owner;
         _outgoing = outgoing;
+        _arrivals = new PacketArrivals(Scheduler, outgoing);
         RemoteAddress = remoteAddress;
     }
 
@@ -87,7 +88,7 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     public void Open(long peerOpenTicks)
     {
         _state = State.Open;
-        _lastArrivalTicks = peerOpenTicks;
+        _arrivals.LastTicks = peerOpenTicks;
         _owner.Connections.Add(this);
     }
 

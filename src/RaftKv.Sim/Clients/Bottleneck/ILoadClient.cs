@@ -1,6 +1,6 @@
 namespace RaftKv.Sim.Clients;
 
-/// <summary>The calls that load a bottleneck. Each has a deadline. Make them on the loop of the clients' host.</summary>
+/// <summary>The calls that load a bottleneck. Each has a deadline. Make them on the clients' loop.</summary>
 internal interface ILoadClient
 {
     /// <returns>Whether the write was acknowledged.</returns>
