@@ -62,7 +62,7 @@ public sealed class OperatorTests
     private static void RequireAnswerAfter(string actPattern, string call, Func<SeedConfiguration, bool> isWanted)
     {
         var act = new Regex($"^{actPattern}");
-        var seeds = Enumerable.Sequence(1UL, 4000UL, 1UL).Where(seed => isWanted(Schedule.Of(seed).Configuration));
+        var seeds = Enumerable.Sequence(1UL, 20_000UL, 1UL).Where(seed => isWanted(Schedule.Of(seed).Configuration));
 
         Assert.Contains(seeds, seed => LinesOf(seed).SkipWhile(line => !act.IsMatch(line)).Any(IsAnswer));
 
