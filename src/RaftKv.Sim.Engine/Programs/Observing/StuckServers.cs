@@ -27,9 +27,13 @@ internal sealed class StuckServers
 
     private static string Times(long count) => count == 1 ? "once" : $"{count} times";
 
-    private static string? ErrorOf(ProgramHost server) => server.Errors.MostRepeated() is { } error
-        ? $"{server.Node} has logged this {Times(error.Count)}, last at {Seconds.Moment(error.LastTicks)}: {error.Text}"
-        : null;
+    private static string? ErrorOf(ProgramHost server)
+    {
+        if (server.Errors.MostRepeated() is not { } error)
+            return null;
+        var times = server.HasEnded ? Times(error.Count) : $"{Times(error.Count)} since the repair";
+        return $"{server.Node} has logged this {times}, last at {Seconds.Moment(error.LastTicks)}: {error.Text}";
+    }
 
     private string? EndOf(ProgramHost server)
     {
