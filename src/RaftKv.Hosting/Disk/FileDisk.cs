@@ -19,6 +19,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly FileStream? _logLock;
     private readonly OpenDirectory _data;
     private readonly OpenDirectory _log;
+    private readonly OpenFiles _openFiles = new();
     private readonly DiskThread _thread;
     private int _scratchFiles;
     private bool _hasBegunStage;
@@ -89,7 +90,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     {
         FileDiskFile? file = null;
         await _thread.RunAsync(
-            () => file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null));
+            () => file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles));
         return file!;
     }
 
@@ -99,6 +100,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         if (IsSegment(to))
             BeginStage();
         HeldFiles.Rename(PathOf(from), PathOf(to));
+        _openFiles.Rename(PathOf(from), PathOf(to));
     });
 
     /// <inheritdoc/>
@@ -112,7 +114,11 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         await _thread.RunAsync(() => freed = LargeFile.Delete(PathOf(name), Delete, Freeing));
         await freed;
 
-        void Delete() => HeldFiles.DeleteNow(PathOf(name), mustVanish: IsSegment(name));
+        void Delete()
+        {
+            HeldFiles.DeleteNow(PathOf(name), mustVanish: IsSegment(name));
+            _openFiles.Remove(PathOf(name));
+        }
     }
 
     /// <inheritdoc/>
@@ -125,7 +131,10 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         await _thread.RunAsync(() => lost = files.FirstOrDefault(file => IsLost(file.Name, file.Bytes)).Name);
         return lost;
 
-        bool IsLost(string name, long bytes) => (IsSegment(name) ? _log : _data).HasLost(name, bytes);
+        // A snapshot never changes, so its copy is as good.
+        bool IsLost(string name, long bytes) => IsSegment(name)
+            ? _log.HasLost(name, bytes) || _openFiles.IsReplaced(PathOf(name))
+            : _data.HasLost(name, bytes);
     }
 
     /// <summary>The free space in the data directory; the largest number if the system does not say it.</summary>

@@ -17,7 +17,7 @@ internal sealed class FileDiskFile : IDiskFile
     private long _unflushedBytes;
     private Exception? _writeFailure;
 
-    public FileDiskFile(DiskThread thread, string path, Action? beforeWrite)
+    public FileDiskFile(DiskThread thread, string path, Action? beforeWrite, OpenFiles openFiles)
     {
         _thread = thread;
         _beforeWrite = beforeWrite;
@@ -25,6 +25,7 @@ internal sealed class FileDiskFile : IDiskFile
         _file = HeldFiles.Open(() => PrivateFiles.Open(path, FileShare.ReadWrite | FileShare.Delete));
         _handle = _file.SafeFileHandle;
         Length = RandomAccess.GetLength(_handle);
+        openFiles.Add(path, _handle);
     }
 
     /// <inheritdoc/>

@@ -22,6 +22,8 @@ internal static partial class UnixFile
     private const int PunchHoleAndKeepSize = 2 | 1;
     private const int CloseOnExecOnLinux = 0x80000;
     private const int CloseOnExecOnMac = 0x1000000;
+    private const int WorkingDirectory = -100;
+    private const uint WithInode = 0x100;
 
     /// <summary>The flags for reading. A child that inherited a file would keep it after its deletion.</summary>
     private static int ReadOnly => OperatingSystem.IsMacOS() ? CloseOnExecOnMac : CloseOnExecOnLinux;
@@ -105,6 +107,13 @@ internal static partial class UnixFile
         return new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
+    /// <summary>What identifies a file on Linux; <see langword="null"/> if the system does not say it.</summary>
+    /// <exception cref="EntryPointNotFoundException">The C library is too old.</exception>
+    public static (ulong Device, ulong Inode)? InodeOf(string path) =>
+        Stat(WorkingDirectory, path, flags: 0, WithInode, out var status) == 0 && (status.Mask & WithInode) != 0
+            ? (status.Device, status.Inode)
+            : null;
+
     /// <summary>Frees the blocks of a part of a file. Where that is impossible, they stay.</summary>
     public static void PunchHole(SafeFileHandle file, long offset, long length)
     {
@@ -159,4 +168,21 @@ internal static partial class UnixFile
 
     [LibraryImport("libc", EntryPoint = "flock", SetLastError = true)]
     private static partial int Lock(SafeFileHandle file, int operation);
+
+    [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Stat(int directory, string path, int flags, uint mask, out FileStatus status);
+
+    /// <summary>Linux's <c>struct statx</c>, which has the same layout on all processors.</summary>
+    [StructLayout(LayoutKind.Explicit, Size = 256)]
+    private struct FileStatus
+    {
+        [FieldOffset(0)]
+        public uint Mask;
+
+        [FieldOffset(32)]
+        public ulong Inode;
+
+        [FieldOffset(136)]
+        public ulong Device;
+    }
 }

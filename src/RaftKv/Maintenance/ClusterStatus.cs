@@ -100,7 +100,7 @@ internal class ClusterStatus
     }
 
     /// <summary>A server without a configuration is still starting, or has lost its data.</summary>
-    private bool CanVote(ServerStatus server) => server.Configuration.Members.Count > 0
+    private bool CanVote(ServerStatus server) => server.Configuration.Members.Count > 0 && !server.HasLostFiles
         && Leader?.Followers.Any(follower => follower.Id == server.Id && follower.HasLostData) != true;
 
     /// <summary>

@@ -80,7 +80,8 @@ internal sealed class StoreSalvage
     public static IOException RefusalOf(CorruptStorageException damage) => new(
         $"{damage.Message}. Nothing has changed. A damaged log can be recovered only if the node has its snapshot and "
             + "no shards, and the part before the damage names it as the only voter. Recover another member, or "
-            + "restore a backup into new directories. Without shards, a snapshot file of a member can serve as one.",
+            + "restore a backup into new directories. Without shards, a snapshot file of a member can serve as one, "
+            + "but all writes after that snapshot are then lost, even if clients were told that they succeeded.",
         damage);
 
     /// <summary>Reads from the state that the new cluster gets, and changes nothing.</summary>

@@ -4,7 +4,7 @@ namespace RaftKv.Storage;
 internal interface ILossDetector
 {
     /// <summary>
-    /// Finds a file that is certainly gone or too short. A renamed directory is no loss, and neither is an error.
+    /// Finds a file that is certainly gone, replaced or too short. A renamed directory or an error is no loss.
     /// </summary>
     /// <param name="files">The names of the files, and their lengths.</param>
     /// <returns>Its name; <see langword="null"/> if there is none.</returns>

@@ -178,6 +178,17 @@ public sealed class StatusReportTests
     }
 
     [Fact]
+    public void Members_that_have_lost_their_files_do_not_count_as_working()
+    {
+        Answer("a:1", Server(1, Role.Follower) with { HasLostFiles = true });
+        Answer("b:1", Server(2, Role.Follower));
+        Assert.Empty(_report.Remarks());
+
+        Answer("c:1", Server(3, Role.Leader));
+        Assert.Equal(["The cluster stops if node 2 or node 3 fails."], _report.Remarks());
+    }
+
+    [Fact]
     public void Learners_do_not_count_toward_a_majority()
     {
         Answer("a:1", Server(1, Role.Leader));

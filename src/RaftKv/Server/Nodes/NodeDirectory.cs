@@ -129,7 +129,8 @@ internal sealed partial class NodeDirectory : IDisposable
     {
         Loss = $"this node has lost its files: {loss.Message}. It no longer votes, leads or acknowledges writes. Its "
             + "memory may have the last copy of the data, so run `raftkv snapshot save` before you stop any member. "
-            + "Then, if the others have a leader, restart this node. Otherwise restore the backup into new directories";
+            + "Then, if the others have a leader, replace this member: a restart may be refused, or use an outdated "
+            + "copy. Otherwise restore the backup into new directories";
         LogLoss(_log, Loss);
         foreach (var replica in _replicas())
             replica.Withdraw();
