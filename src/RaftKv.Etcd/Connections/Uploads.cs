@@ -155,11 +155,9 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
     {
         lock (_gate)
         {
-            var hasRoom = bytes - upload.Bytes <= memory.Policy.UploadBytes - _bytes
-                && WithCopies(bytes) - upload.Bytes <= memory.FreeBytesForWork(isSmall: false);
-            if (!hasRoom)
+            if (!HasRoom(upload, bytes))
             {
-                var isAnotherBeyond = _beyondLimit is not null && _beyondLimit != upload;
+                var isAnotherBeyond = _beyondLimit is { } other && other != upload && !HasRoom(other, other.Bytes);
                 if (isAnotherBeyond || WithCopies(bytes) - upload.Bytes > FreeBytesForOne)
                     return false;
                 _beyondLimit = upload;
@@ -169,6 +167,9 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
             return true;
         }
     }
+
+    private bool HasRoom(Upload upload, long bytes) => bytes - upload.Bytes <= memory.Policy.UploadBytes - _bytes
+        && WithCopies(bytes) - upload.Bytes <= memory.FreeBytesForWork(isSmall: false);
 
     private void Resize(Upload upload, long bytes)
     {
