@@ -14,6 +14,7 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
 
     public void Run()
     {
+        run.World.Network.Describe = Wire.FrameText.Describe;
         run.Servers = Cluster.Hosts;
         run.CompleteResult = result => result with
         {

@@ -63,8 +63,8 @@ internal sealed class BottleneckRig
 
     public ILoadClient Client { get; }
 
-    /// <summary>The disk of the clients' host.</summary>
-    public Platform.IDisk Disk => _host.Platform!.Disk;
+    /// <summary>The platform of the clients' host.</summary>
+    public Platform.NodePlatform ClientPlatform => _host.Platform!;
 
     public bool HasNarrowLinks => Settings.Place != BottleneckPlace.Disks;
 

@@ -1,3 +1,4 @@
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -33,10 +34,22 @@ internal sealed class CopyCheck(BottleneckRig rig)
 
     private void CheckBackup()
     {
+        if (IsFar)
+            PutLargestValue();
         var bytes = FillStore();
+        var disk = rig.ClientPlatform.Disk;
         var isSaved = false;
-        rig.Begin(async () => isSaved = await StoreBackup.SaveAsync(rig.Operator, rig.Disk, "backup") is [_]);
+        rig.Begin(async () => isSaved = await StoreBackup.SaveAsync(rig.Operator, disk, "backup") is [_]);
         RequireInTime("a backup", bytes, () => isSaved);
+        if (!IsFar)
+            new RepairCheck(rig, bytes).Run();
+    }
+
+    private void PutLargestValue()
+    {
+        var value = new byte[KvLimits.Default.MaxValueBytes];
+        rig.LimitLinks(BytesPerSecond, RoundTrip);
+        rig.Finish("the largest put", async () => await rig.Operator.PutAsync("largest", value));
     }
 
     private void CheckSnapshot()
