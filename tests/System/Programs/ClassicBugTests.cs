@@ -55,8 +55,9 @@ public sealed class ClassicBugTests(SharedWorkers workers, ITestOutputHelper out
     private void Find(ProgramOptions system, string values)
     {
         var repaired = system with { Environment = Variables.With(Variables.None, "Fixed", "True") };
-        // Only the notes about the time for recovery follow, because no program uses what the simulator lacks.
-        const string Notes = @"(\nNote: the wall clock .*)?\nNote: if the system needs longer to recover.*";
+        // Only notes about the servers and their recovery follow, because no program uses what the simulator lacks.
+        const string Notes = @"(\nNote: \S+ has (ended|logged).*)*"
+            + @"(\nNote: the wall clock .*)?\nNote: if the system needs longer to recover.*";
         _search.Find(system, $"^{Property}: .*the condition is false: {values}.*{Notes}$", repaired);
         _search.Pass(repaired, few: 0);
     }
