@@ -38,8 +38,29 @@ internal static class StoreBackup
         Clerk clerk, IDisk disk, string name, Action<string, ClerkException>? skipped = null,
         CancellationToken cancellationToken = default)
     {
+        var endpoints = await AskEndpointsAsync();
+        try
+        {
+            return await SaveFromAsync(endpoints, clerk, disk, name, skipped, cancellationToken);
+        }
+        catch (ClerkUnavailableException) when (endpoints.Exists(answer => answer.Status is null))
+        {
+            // A member with the last copy may have been too slow for the first question.
+            var again = await AskEndpointsAsync();
+            if (again.Count(LastCopy.HasLostFiles) <= endpoints.Count(LastCopy.HasLostFiles))
+                throw;
+            return await SaveFromAsync(again, clerk, disk, name, skipped, cancellationToken);
+        }
+
+        Task<List<ServerAnswer>> AskEndpointsAsync() =>
+            EndpointCluster.AskAsync(clerk, GroupId.First, clerk.Endpoints, cancellationToken);
+    }
+
+    private static async Task<IReadOnlyList<SavedPart>> SaveFromAsync(
+        List<ServerAnswer> endpoints, Clerk clerk, IDisk disk, string name, Action<string, ClerkException>? skipped,
+        CancellationToken cancellationToken)
+    {
         // The address of a member may have gone to another cluster of the same name.
-        var endpoints = await EndpointCluster.AskAsync(clerk, GroupId.First, clerk.Endpoints, cancellationToken);
         var life = EndpointCluster.LifeOf(endpoints);
         await using var ours = clerk.Within(life.Founding, life.Incarnation);
         var silent = new HashSet<string>();

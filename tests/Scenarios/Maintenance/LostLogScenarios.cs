@@ -60,6 +60,24 @@ public sealed class LostLogScenarios
     });
 
     [Fact]
+    public void A_member_that_misses_the_first_question_still_gives_its_last_copy() => Run(seeds: 1, scenario: lab =>
+    {
+        var nodes = lab.Found(1);
+        lab.PutAll(nodes, "before");
+        lab.Sleep(1);
+        DeleteAll(nodes[0]);
+        lab.Sleep(3);
+        nodes[0].Host.Pause();
+        lab.World.After(TimeSpan.FromSeconds(2), nodes[0].Host.Resume);
+
+        lab.Save(nodes);
+
+        Stop(nodes);
+        lab.Restore(nodes);
+        lab.CheckAll(nodes, "before");
+    });
+
+    [Fact]
     public void A_large_backup_from_memory_can_be_repeated() => Run(seeds: 1, scenario: lab =>
     {
         var value = new string('x', 60_000);
