@@ -28,10 +28,12 @@ public sealed class PsqlTests
         List<string> answers = [];
 
         var stopped = worker.Run(Store.ScheduleOf(1), new Breakpoint(TimeSpan.FromSeconds(3), Look));
-        var ended = worker.Run(Store.ScheduleOf(1), new Breakpoint(TimeSpan.FromDays(1), Look));
+        worker.Run(Store.ScheduleOf(1), new Breakpoint(TimeSpan.FromDays(1), Look));
+        // The stop is an event of the run, so the control needs one at the same time.
+        var unread = worker.Run(Store.ScheduleOf(1), new Breakpoint(TimeSpan.FromSeconds(3), _ => { }));
 
         Assert.Null(stopped.Violation);
-        Assert.Equal(ended.TraceHash, stopped.TraceHash);
+        Assert.Equal(unread.TraceHash, stopped.TraceHash);
         Assert.Collection(
             answers,
             answer => Assert.Matches(@"read-only transaction\n1000\|2026-12-31 12:00:03\+00", answer),
