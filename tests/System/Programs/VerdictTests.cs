@@ -107,7 +107,8 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
         var notes = NotesOfLateClient(Alone("complains", "1000"));
 
         Assert.Matches(
-            "^node1 has logged this 60 times since the repair, .* order 60: the channel is closed$", Assert.Single(notes));
+            "^node1 has logged this 60 times since the repair, .* order 60: the channel is closed$",
+            Assert.Single(notes));
     }
 
     [ProgramFact]
