@@ -23,7 +23,7 @@ internal sealed class ExitMemory(
     {
         get
         {
-            // Of the memory for small work, responses get a third. See FitsBesideSmallWork.
+            // Responses get a third of the memory for small work. See FitsBesideSmallWork.
             var unreserved = Math.Max(0, account.UnreservedBytes);
             var ofSmallWork = account.FreeBytesForWork(isSmall: true) - unreserved - (2 * BytesTakenFromSmallWork);
             return Math.Min(LimitOf(MemoryUse.Events) - BytesOf(MemoryUse.Events), unreserved + (ofSmallWork / 3));

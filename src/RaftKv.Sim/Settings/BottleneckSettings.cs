@@ -136,7 +136,7 @@ internal sealed record BottleneckSettings
         choose.One(Enum.GetValues<BottleneckClient>(), "client");
 }
 
-/// <summary>What is slow. Schedule files store these names.</summary>
+/// <summary>The slow part. Schedule files store these names.</summary>
 internal enum BottleneckPlace
 {
     ClientLinks,

@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Rpc;
 
-/// <summary>What a connection remembers of the request of a call.</summary>
+/// <summary>The facts that a connection keeps about a request.</summary>
 internal readonly record struct CallRequest
 {
     /// <summary>The length of its frame.</summary>

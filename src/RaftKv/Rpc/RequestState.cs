@@ -1,6 +1,6 @@
 namespace RaftKv.Rpc;
 
-/// <summary>What a server can say about a request that it has not answered yet.</summary>
+/// <summary>The state of a request that a server has not answered yet.</summary>
 internal enum RequestState
 {
     /// <summary>The request may never be answered here.</summary>

@@ -47,7 +47,7 @@ internal sealed class RpcReply : IClientFlow
     /// <summary>Says whether the request is worth waiting for. Without it, the client's attempt times out.</summary>
     public Func<RequestState>? Progress { get; set; }
 
-    /// <summary>What the next report says about this request.</summary>
+    /// <summary>The state of this request in the next report.</summary>
     public RequestState State => _isHeld ? RequestState.Advancing
         : _isLongPoll || Progress is null ? RequestState.Stalled
         : Progress();

@@ -3,7 +3,7 @@ using static RaftKv.Scenarios.Operations.OperatorLab;
 
 namespace RaftKv.Scenarios.Operations;
 
-/// <summary>What the log says while a cluster has no leader.</summary>
+/// <summary>The warnings in the log while a cluster has no leader.</summary>
 public sealed class OutageScenarios
 {
     [Theory]

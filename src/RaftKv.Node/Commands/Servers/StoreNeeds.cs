@@ -2,7 +2,7 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Node.Commands;
 
-/// <summary>What a member of <c>raftkv etcd</c> needs for a store with its history, without room to grow.</summary>
+/// <summary>The quota and the memory for a store with its history, without room to grow.</summary>
 /// <param name="QuotaBytes">The size of the store, as the quota counts it.</param>
 /// <param name="MemoryBytes">The memory of the member's container, by the rule of docs/operate/sizing.md.</param>
 internal readonly record struct StoreNeeds(long QuotaBytes, long MemoryBytes)
