@@ -100,7 +100,10 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
         var (status, health) = await GetAsync(1, "health");
         Assert.Equal(503, status);
         Assert.StartsWith("{\"health\":\"false\",\"reason\":\"loop failed", health, StringComparison.Ordinal);
-        Assert.True((await MetricsAsync(1))["raftkv_loop_turn_max_seconds"] >= 1);
+
+        // The turn may have begun after the first question that it has kept waiting.
+        await Eventually.HoldsAsync(
+            "the turn is measured", async () => (await MetricsAsync(1))["raftkv_loop_turn_max_seconds"] >= 1);
         release.Set();
         Assert.True(await stuck);
         await Eventually.HoldsAsync("the node is ready", async () => (await GetAsync(1, "readyz")).Status == 200);
