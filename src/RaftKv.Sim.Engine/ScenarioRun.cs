@@ -227,6 +227,7 @@ public sealed class ScenarioRun
             TraceHash = World.Trace.Hash.Value,
             Trace = World.Trace.Lines,
             LaterLines = [.. World.Trace.CutLines.Where(line => line.Incident is not null)],
+            InFlight = MessagesInFlight.AtFailure(World),
             States = World.Trace.States ?? [],
             Servers = [.. Servers.Select(server => server.Name)],
             Vocabulary = _schedule.Scenario.Vocabulary,

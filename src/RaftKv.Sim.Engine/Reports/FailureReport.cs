@@ -61,6 +61,7 @@ internal static class FailureReport
             .. NamedEntry.SectionOf(timeline),
             Incidents(file, minimizer.WasStopped),
             .. Operations(failure),
+            InFlight(failure),
         ];
         long? causeAt = null;
         // The searches take many runs. If the process is killed meanwhile, the page has everything else.
@@ -97,6 +98,20 @@ internal static class FailureReport
     {
         IsAboveEvents = true,
     };
+
+    private static Timeline.Section InFlight(SeedResult failure)
+    {
+        const int MostLines = 100;
+        var messages = failure.InFlight.Where(failure.ConcernsFailure).ToArray();
+        var text = messages.Length switch
+        {
+            0 => "No message was on its way at the failure.",
+            <= MostLines => "These messages were on their way at the failure. Each has the time at which it was sent.",
+            _ => $"{messages.Length} messages were on their way at the failure. These were sent first.",
+        };
+        var lines = messages.Take(MostLines).Select(line => Timeline.Describe(line, failure.Vocabulary));
+        return new("Messages in flight", text, [.. lines]);
+    }
 
     /// <summary>If operations contradict each other: everything that clients did with these keys.</summary>
     private static IEnumerable<Timeline.Section> Operations(SeedResult failure)

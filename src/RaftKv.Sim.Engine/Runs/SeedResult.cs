@@ -78,6 +78,9 @@ internal sealed record SeedResult
     /// <summary>The lines of incidents after a violation that was found only when the run had ended.</summary>
     public IReadOnlyList<TraceLine> LaterLines { get; init; } = [];
 
+    /// <summary>The <see cref="MessagesInFlight"/> at the violation, if the trace was recorded.</summary>
+    public IReadOnlyList<TraceLine> InFlight { get; init; } = [];
+
     /// <summary>
     /// The smallest set of operations that contradict each other, if the history is not linearizable and the trace was
     /// recorded.

@@ -12,6 +12,13 @@ internal sealed class Datagram(
 
     private readonly long _sentTicks = scheduler.NowTicks;
 
+    /// <summary>The line that its delivery would have in the trace.</summary>
+    public TraceLine Line =>
+        new(scheduler.NowTicks, receiver.Name, TraceKind.Deliver, $"from {sender}, {message}")
+        {
+            SentTicks = _sentTicks,
+        };
+
     /// <summary>Draws the faults of the link, and schedules the arrivals.</summary>
     public void Send()
     {

@@ -41,6 +41,7 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     private readonly Dictionary<string, int> _hosts = new(StringComparer.Ordinal);
     private readonly Dictionary<string, Listener> _listeners = new(StringComparer.Ordinal);
     private readonly Stack<Packet> _packets = [];
+    private readonly List<Packet> _created = [];
     private LinkConditions _conditions = options.Conditions;
     private bool _isPartitioned;
 
@@ -68,6 +69,10 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
 
     /// <summary>The number of bytes that reached a node.</summary>
     public long ByteCount { get; private set; }
+
+    /// <summary>The data that may still arrive, also behind a held link or at a paused process.</summary>
+    internal IEnumerable<Packet> Undelivered => _created.Except(_packets)
+        .Where(packet => packet is { Kind: PacketKind.Data, IsDelivered: false, Target.IsOpen: true });
 
     /// <summary>Returns the link from one host to another, or to itself.</summary>
     public Link Link(int from, int to) => _links[from][to];
@@ -213,7 +218,11 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
         PacketKind kind, SimConnection target, long sequence, ReadOnlySpan<byte> bytes, int bufferedBytes)
     {
         if (!_packets.TryPop(out var packet))
+        {
             packet = new Packet();
+            _created.Add(packet);
+        }
+
         packet.Prepare(kind, target, sequence, bytes, bufferedBytes);
         packet.SentTicks = Scheduler.NowTicks;
         return packet;
