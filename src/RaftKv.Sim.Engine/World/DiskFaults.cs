@@ -52,16 +52,27 @@ internal sealed class DiskFaults
     /// </summary>
     public Action? Operated { get; set; }
 
+    /// <summary>Called when the process has created, renamed or deleted a file. It gets that in words.</summary>
+    public Action<string>? NameChanged { get; set; }
+
     /// <summary>Called when the disk has reported an error to the process.</summary>
     public Action? Reported { get; set; }
 
-    /// <summary>The error, while <see cref="Reported"/> runs for an operation on a file or on the directory.</summary>
+    /// <summary>The error, while <see cref="Reported"/> runs for an operation that throws it.</summary>
     public IOException? ReportedError { get; set; }
 
     /// <summary>
     /// True if the present process has read wrong bytes without an error. It must notice that, and report it by itself.
     /// </summary>
     public bool HasReturnedWrongBytes { get; set; }
+
+    /// <summary>Announces an error that the process is about to get.</summary>
+    public void Report(IOException error)
+    {
+        ReportedError = error;
+        Reported?.Invoke();
+        ReportedError = null;
+    }
 
     /// <summary>Ends all faults.</summary>
     public void Repair()

@@ -33,7 +33,7 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
         SimFile? file = null;
-        await WaitForNames($"open {name}", isChange: true, () => file = volume.OpenOrCreate(name), name);
+        await WaitForNames($"open {name}", isChange: true, () => file = Open(name), name);
         _open.Add(file!);
         return new SimDiskFile(this, volume, file!);
     }
@@ -89,6 +89,15 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         return Queue(effect, isFlush);
     }
 
+    private SimFile Open(string name)
+    {
+        if (volume.Files.TryGetValue(name, out var file))
+            return file;
+        file = volume.OpenOrCreate(name);
+        volume.Faults.NameChanged?.Invoke($"created {name}");
+        return file;
+    }
+
     /// <remarks>A real disk waits some seconds for the other program. Here, that wait has always run out.</remarks>
     private void Rename(string from, string to)
     {
@@ -97,13 +106,17 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         if (volume.Faults.FollowsWindows && volume.Files.TryGetValue(to, out var replaced) && _open.Contains(replaced))
             throw new IOException($"Cannot rename {from} to {to}: Windows replaces no open file.");
         volume.Rename(from, to);
+        volume.Faults.NameChanged?.Invoke($"renamed {from} to {to}");
     }
 
     private void Delete(string name)
     {
         if (volume.IsHeld(name))
             throw volume.RefuseDeletion(name);
+        if (!volume.Files.ContainsKey(name))
+            return;
         volume.Delete(name);
+        volume.Faults.NameChanged?.Invoke($"deleted {name}");
     }
 
     private ValueTask Queue(Action effect, bool isFlush)
@@ -178,9 +191,7 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         catch (IOException thrown) when (operation.Completion is not null)
         {
             failure = thrown;
-            volume.Faults.ReportedError = thrown;
-            volume.Faults.Reported?.Invoke();
-            volume.Faults.ReportedError = null;
+            volume.Faults.Report(thrown);
         }
 
         operation.Completion?.Complete(failure);

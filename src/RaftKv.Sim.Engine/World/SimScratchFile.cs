@@ -8,6 +8,9 @@ namespace RaftKv.Sim.World;
 /// </summary>
 internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : IScratchFile
 {
+    /// <summary>Stands for the file in its errors.</summary>
+    public const string Name = "the scratch file";
+
     private byte[]? _content = [];
 
     public void Read(long offset, Span<byte> destination)
@@ -53,11 +56,12 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : I
     public void Dispose() => _content = null;
 
     /// <inheritdoc/>
-    public override string ToString() => "the scratch file";
+    public override string ToString() => Name;
 
     private IOException Failure(string what, bool isDiskFull = false)
     {
-        volume.Faults.Reported?.Invoke();
-        return InjectedFaultException.DiskError($"{this} {what}", isDiskFull: isDiskFull);
+        var error = InjectedFaultException.DiskError($"{this} {what}", Name, isDiskFull);
+        volume.Faults.Report(error);
+        return error;
     }
 }

@@ -11,7 +11,10 @@ namespace RaftKv.Sim.Cluster;
 internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer server)
 {
     /// <summary>Whether the node has deleted the file, or has tried to while another program held it.</summary>
-    public bool IsGivenUp => volume.Files.GetValueOrDefault(file) is null or { HasOutlivedDeletion: true };
+    /// <remarks>A snapshot that reads cold history moves other values to the scratch file.</remarks>
+    public bool IsGivenUp => file == SimScratchFile.Name
+        ? server.Disk.WasDiskFull
+        : volume.Files.GetValueOrDefault(file) is null or { HasOutlivedDeletion: true };
 
     /// <summary>Whether the server still works on a snapshot, because its disk is slow.</summary>
     public bool IsOpen => server.Replica is { IsStopped: false, Snapshots.IsSaving: true };
@@ -19,7 +22,9 @@ internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer s
     /// <returns>Null if a fault has hit anything else.</returns>
     public static OptionalSnapshot? HitBy(InjectedFaultException? fault, Machine machine)
     {
-        if (fault is not { IsDiskFull: true, File: { } file } || !IsUnfinishedSnapshot(file))
+        if (fault is not { IsDiskFull: true, File: { } file })
+            return null;
+        if (file != SimScratchFile.Name && !IsUnfinishedSnapshot(file))
             return null;
         var server = KnownCluster.ServersOf(machine).Concat(machine.SideServers())
             .FirstOrDefault(each => each.Disk.IsRunning && each.Replica.Snapshots.IsSaving);

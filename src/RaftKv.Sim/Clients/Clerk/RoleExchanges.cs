@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -45,7 +46,8 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
         if (await TrySwapAsync(platform))
         {
             var revision = known.Groups[0].Revision;
-            while (cluster.Current == known && !IsStopped && Lags(revision))
+            var index = known.Groups[0].Applied;
+            while (cluster.Current == known && !IsStopped && Lags(index))
                 await Task.Delay(_pause, platform.Time);
             if (cluster.Current == known && !IsStopped)
             {
@@ -58,8 +60,9 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
     }
 
     /// <summary>A server that starts or joins later answers no client before it has caught up.</summary>
-    private bool Lags(long revision) => cluster.ServersOf(cluster.Current.Groups[0])
-        .Any(server => !server.Replica.Raft.IsBlank && server.StateMachine.Revision < revision);
+    /// <remarks>The revision would not do: a server has it in the middle of the entry, before the users.</remarks>
+    private bool Lags(LogIndex index) => cluster.ServersOf(cluster.Current.Groups[0])
+        .Any(server => !server.Replica.Raft.IsBlank && server.Replica.Applied < index);
 
     /// <summary>Each value has a new secret. So an attempt in doubt cannot take effect after a later one.</summary>
     private async Task<bool> TrySwapAsync(NodePlatform platform)

@@ -46,9 +46,20 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     {
         Work?.WriteDisk(bytes.Length);
         var extent = Allocate(OrderOf(bytes.Length));
-        (_file ??= memory.CreateFile()).Write((long)extent << UnitBits, bytes);
-        _writtenEnd = Math.Max(_writtenEnd, extent + (1 << OrderOf(bytes.Length)));
         Bytes += bytes.Length;
+        try
+        {
+            _file ??= memory.CreateFile();
+            _writtenEnd = Math.Max(_writtenEnd, extent + (1 << OrderOf(bytes.Length)));
+            _file.Write((long)extent << UnitBits, bytes);
+        }
+        catch (IOException)
+        {
+            // The node survives a full disk during an optional snapshot.
+            Free(extent, bytes.Length);
+            throw;
+        }
+
         PeakBytes = Math.Max(PeakBytes, Bytes);
         return extent;
     }
