@@ -130,6 +130,21 @@ internal enum Situation
 
     /// <summary>All nodes have lost their logs, and give a backup from their memory.</summary>
     BackupFromMemory,
+
+    /// <summary>A node crashes when it has just created, renamed or deleted a file.</summary>
+    CrashAfterChangeOfFiles,
+
+    /// <summary>A server installs a snapshot, and keeps later entries with a change of members.</summary>
+    SnapshotBeforeChangeOfMembers,
+
+    /// <summary>A call of the etcd API loses its key while it waits for a lock or an election.</summary>
+    WaiterLosesItsKey,
+
+    /// <summary>The data of a recovery names a learner.</summary>
+    RecoveredWithLearner,
+
+    /// <summary>The data of a recovery ends in the middle of a change of members.</summary>
+    RecoveredWhileMembersChange,
 }
 
 /// <summary>The situations that one run has reached.</summary>

@@ -42,6 +42,12 @@ internal sealed class KnownCluster
     /// <summary>The machines that belong to the cluster now.</summary>
     public List<Machine> Nodes { get; } = [];
 
+    /// <summary>A further machine, whose node an operator has left without a vote; null: none.</summary>
+    public Machine? Learner { get; set; }
+
+    /// <summary>The <see cref="Nodes"/> and the <see cref="Learner"/>.</summary>
+    public List<Machine> AllNodes => Learner is null ? Nodes : [.. Nodes, Learner];
+
     /// <summary>The running servers of a node.</summary>
     public static IEnumerable<KvServer> ServersOf(Machine machine) =>
         machine.Node is { } node ? [node.Server, .. node.Shards?.Shards ?? []] : [];
@@ -124,11 +130,11 @@ internal sealed class KnownCluster
     public void RequireReadable(string replica, in LogEntry entry, Configuration readers, int recorded)
     {
         if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
-            && members.HasNotes && Nodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
+            && members.HasNotes && AllNodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
             throw Promise.Upgrade.Broken($"{replica} writes notes about the members in entry {entry.Index}");
         if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
             return;
-        var hasOlderReader = recorded < ProtocolVersions.WithSharedRenewals && Nodes.Exists(node =>
+        var hasOlderReader = recorded < ProtocolVersions.WithSharedRenewals && AllNodes.Exists(node =>
             node.Protocol < ProtocolVersions.WithSharedRenewals && readers.Members.Any(each => Runs(node, each)));
         if (hasOlderReader
             && KvCommand.Decode(entry.Data) is { Parts.HidesOwnWrites: true } or { Request.FurtherLeases: not null })
@@ -139,8 +145,8 @@ internal sealed class KnownCluster
         if (version >= EtcdCommand && needed <= recorded)
             return;
         if (version >= EtcdCommand
-            ? Nodes.Exists(node => node.Protocol < needed && readers.Members.Any(each => Runs(node, each)))
-            : !Groups[0].HasHistory && Nodes.TrueForAll(node => node.Protocol == 1)
+            ? AllNodes.Exists(node => node.Protocol < needed && readers.Members.Any(each => Runs(node, each)))
+            : !Groups[0].HasHistory && AllNodes.TrueForAll(node => node.Protocol == 1)
                 && KvCommand.Decode(entry.Data).Request.NeedsHistory)
             throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} with command version {version}");
     }

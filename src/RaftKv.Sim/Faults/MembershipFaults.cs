@@ -20,12 +20,17 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
     }
 
     /// <summary>Asks for one change now.</summary>
-    public void Change(IDecisions choose)
+    /// <param name="choose">Draws the change.</param>
+    /// <param name="waiting">A member at which a call waits, and which the change may remove; null: none.</param>
+    public void Change(IDecisions choose, NodeId? waiting = null)
     {
         if (cluster.Leader(choose) is not { } leader)
             return;
         var raft = leader.Server!.Replica.Raft;
-        var changes = Draw(choose, raft.Id, raft.Configuration.Members);
+        var mayRemove = configuration.ClusterFaults.RemovesWaitingMembers;
+        var changes = mayRemove && waiting is { } id && Swarm.Often(choose, "removes the waiting one")
+            ? [new(MemberChangeKind.Remove, id)]
+            : Draw(choose, raft.Id, raft.Configuration.Members);
         if (changes.Count > 0 && SurvivesLostDisk(raft.Configuration, changes))
             cluster.ChangeMembership(leader, changes);
     }

@@ -62,6 +62,9 @@ internal sealed class SeedFaults
             _stalls,
             new WaitFaults(world, cluster, configuration, clients, membership),
             new PairFaults(world, cluster, configuration, clients, causes),
+            new FileCrashFaults(world, cluster, configuration),
+            new LateSnapshotFaults(world, cluster, configuration, membership),
+            new SnapshotEchoFaults(world, cluster, configuration),
             new ReadProbes(world, cluster, configuration),
             .. AimedFaults.At(configuration.ClusterFaults.AimedAt, world, cluster, configuration.Faults),
         ];

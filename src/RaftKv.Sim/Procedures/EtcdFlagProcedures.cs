@@ -102,6 +102,8 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         return true;
     }
 
+    public void AddLearner(Machine machine) => Announce(machine, isLearner: true);
+
     /// <summary>Once a member has data, the first members do not matter, and its address may be left out.</summary>
     public bool Restart()
     {
@@ -174,10 +176,27 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
     private void Add(Machine machine)
     {
         var isLearner = site.Often("learner");
+        var id = Announce(machine, isLearner);
+        site.World.Sleep(site.ElectionTimeout * 2);
+        Promise.Placement.Require(
+            _api.Find(machine)!.IsLearner == isLearner, $"{machine.Address} has another role than it was added with");
+        site.Insist($"the vote of {machine.Address}", () =>
+        {
+            if (isLearner)
+                _api.Call(new MemberPromoteRequest { ID = id });
+            return KnownCluster.IsVoter(machine);
+        });
+        Nodes.Add(machine);
+    }
+
+    /// <summary>Runs <c>member add</c>, and starts the member.</summary>
+    /// <returns>Its id in the etcd API.</returns>
+    private ulong Announce(Machine machine, bool isLearner)
+    {
         site.Say($"adds {machine.Address} as a {(isLearner ? "learner" : "voter")} with etcdctl");
         machine.Stop();
         machine.Directory = site.NewDirectory();
-        var flags = new Flags([.. Nodes, machine], IsNew: false);
+        var flags = new Flags([.. site.Cluster.AllNodes, machine], IsNew: false);
         if (site.Often("starts too early"))
             RequireRefusal(machine, flags, "no `member add`");
         Member? listed = null;
@@ -195,16 +214,7 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
             RequireRefusal(machine, flags with { IsNew = true }, "the state `new`");
         Start(machine, flags);
         AwaitKnown(machine);
-        site.World.Sleep(site.ElectionTimeout * 2);
-        Promise.Placement.Require(
-            _api.Find(machine)!.IsLearner == isLearner, $"{machine.Address} has another role than it was added with");
-        site.Insist($"the vote of {machine.Address}", () =>
-        {
-            if (isLearner)
-                _api.Call(new MemberPromoteRequest { ID = listed.ID });
-            return KnownCluster.IsVoter(machine);
-        });
-        Nodes.Add(machine);
+        return listed.ID;
     }
 
     /// <summary>Waits as the etcd port does. Then the list has the member's name, and soon its URLs.</summary>

@@ -46,6 +46,48 @@ internal sealed class MemberProcedures(Site site)
         site.Insist("client member add", () => TryAdd(machine, promotions: ++attempts));
     }
 
+    /// <summary>Adds a new node, and does not wait until it has any entry.</summary>
+    public void AddLearner(Machine machine)
+    {
+        machine.Stop();
+        machine.Id = site.NewId();
+        machine.Directory = site.NewDirectory();
+        site.Say($"adds the learner {machine.Id} at {machine.Address}");
+        site.Provision(machine);
+        site.Serve(machine, joins: true);
+        Insist(new(MemberChangeKind.AddLearner, machine.Member.Id, machine.Address), MemberRole.Learner);
+    }
+
+    /// <summary>Promotes the cluster's learner, or demotes a voter.</summary>
+    public void ChangeVote(Machine machine, MemberChangeKind kind)
+    {
+        site.Say($"asks for the change {kind} {machine.Member.Id}");
+        Insist(new(kind, machine.Member.Id), kind == MemberChangeKind.Promote ? MemberRole.Voter : MemberRole.Learner);
+        NoteVote(machine, kind);
+    }
+
+    /// <summary>Counts on such a change from now on. With shards, a node keeps its votes in those.</summary>
+    public void NoteVote(Machine machine, MemberChangeKind kind)
+    {
+        if (kind == MemberChangeKind.Promote)
+        {
+            site.Cluster.Learner = null;
+            Nodes.Add(machine);
+        }
+        else if (site.Cluster.Shards == 0)
+        {
+            Nodes.Remove(machine);
+            site.Cluster.Learner = machine;
+        }
+    }
+
+    private void Insist(MemberChange change, MemberRole role) => site.Insist($"the change {change.Kind}", async clerk =>
+    {
+        var before = await clerk.ChangeMembersAsync([]);
+        if (before.Find(change.Id)?.Role != role)
+            await SettledChange.MakeAsync(clerk, change, force: false, default);
+    });
+
     /// <summary>A far node may not catch up within one time-out. The command then advises to promote again.</summary>
     private bool TryAdd(Machine machine, int promotions)
     {

@@ -21,6 +21,8 @@ internal sealed class OperatorProcedures
     private readonly BackupProcedures _backups;
     private readonly RestartProcedures _restarts;
     private readonly EtcdFlagProcedures _flags;
+    private readonly UnrestProcedures _unrest;
+    private readonly LastingLearner _learner;
 
     /// <summary>The procedures with their weights. Each returns false if the cluster is not fit for it.</summary>
     private readonly (int Weight, Func<bool> Run)[] _procedures;
@@ -39,7 +41,8 @@ internal sealed class OperatorProcedures
         _flags = new EtcdFlagProcedures(_site, members);
         var hasUsers = site.Clerks?.Store.Users is not null;
         var recovery = new RecoveryProcedures(_site, _backups);
-        var unrest = new UnrestProcedures(_site);
+        _unrest = new UnrestProcedures(_site, members);
+        _learner = new LastingLearner(_site, members, _settings.UsesEtcdFlags ? _flags.AddLearner : members.AddLearner);
         // The clients of a class cannot leave an address to another cluster.
         var withKeys = site.Clients is ClassWorkload ? 0 : 1;
         var inUnrest = _settings.WorksInUnrest ? 1 : 0;
@@ -52,8 +55,8 @@ internal sealed class OperatorProcedures
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
             (4, new RestoreProcedures(_site, _backups).Restore),
-            (4, recovery.Recover),
-            (3, members.Change),
+            (_settings.IsUntidy ? 8 : 4, recovery.Recover),
+            (_settings.IsUntidy ? 6 : 3, members.Change),
             (6, shards.Change),
             (2, loss.Replace),
             (4, damage.Damage),
@@ -66,9 +69,9 @@ internal sealed class OperatorProcedures
             // This procedure replaces the users, which the other clients need.
             (site.Clerks is not null && !hasUsers ? 2 : 0, new InternalKeyProcedures(_site).Write),
             (2, new HealthProcedures(_site).ProvokeFailure),
-            (4 * inUnrest, () => unrest.During(recovery.Recover)),
-            (4 * inUnrest, () => unrest.During(() => members.Change() || shards.Change())),
-            (inUnrest, () => unrest.During(_backups.Save)),
+            (4 * inUnrest, () => _unrest.During(recovery.Recover)),
+            (4 * inUnrest, () => _unrest.During(() => members.Change() || shards.Change())),
+            (inUnrest, () => _unrest.During(_backups.Save)),
             (_settings.Salvages ? 12 : 0, new SalvageProcedures(_site, _backups).Salvage),
             (3 * losesLogs, logs.Lose),
         ];
@@ -153,7 +156,24 @@ internal sealed class OperatorProcedures
         var losesPower = choose.Choose("power loss", 4) > 0;
         foreach (var machine in _site.Machines)
             machine.LosesPower = losesPower;
-        while (!Swarm.Weighted(choose, "act", _procedures)())
+        if (_settings.IsUntidy)
+            _learner.During(RunAnyInUnrest);
+        else
+            RunAny();
+    }
+
+    private void RunAnyInUnrest()
+    {
+        var hasRun = _site.Often("unrest") && _unrest.During(RunAny);
+        if (!hasRun)
+            RunAny();
+    }
+
+    /// <returns>True, as any procedure does that has run.</returns>
+    private bool RunAny()
+    {
+        while (!Swarm.Weighted(_site.Choose, "act", _procedures)())
             continue;
+        return true;
     }
 }

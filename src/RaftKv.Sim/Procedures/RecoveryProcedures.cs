@@ -22,8 +22,9 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         // If all nodes survive and the revision stays, the history of etcd's clients must go on across the recovery.
         var judged = etcd is not null && site.Reorders() ? Succession.EndHistory(etcd, backups) : null;
         var keepsAll = etcd is not null && judged is null;
-        var count = keepsAll ? old.Nodes.Count : 1 + site.Choose.Choose("survivors", Math.Min(3, old.Nodes.Count));
-        var survivors = site.Pick(old.Nodes, count);
+        var nodes = old.AllNodes.FindAll(each => each != old.Learner || HasJoined(old, each));
+        var count = keepsAll ? nodes.Count : 1 + site.Choose.Choose("survivors", Math.Min(3, nodes.Count));
+        var survivors = site.Pick(nodes, count);
         var node = survivors[0];
         var bump = keepsAll || site.Choose.Choose("no bump", 4) == 0 ? 0 : Bump;
         site.Say($"loses all nodes but {string.Join(", ", survivors.Select(one => one.Address))}, and recovers the "
@@ -45,7 +46,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
             Promise.Refusal.Require(
                 site.Offline(node, platform => CompleteAsync(node, copies, bump, platform)) is not null,
                 $"`recover` makes a cluster of {node.Address}, which has no data");
-            site.InAnyOrder(old.Nodes, each => site.Serve(each));
+            site.InAnyOrder(old.AllNodes, each => site.Serve(each, joins: each == old.Learner));
             return true;
         }
 
@@ -68,8 +69,20 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
 
         Begin(old, node, found, bump);
         Succession.CheckMap(site, bump > 0 ? mapVersion : 0);
-        site.Situations.Reach(Situation.StoreRecovered);
+        NoteSituations(found.Copies[0].Log.Configuration);
         return true;
+    }
+
+    private static bool HasJoined(KnownCluster cluster, Machine learner) =>
+        cluster.Groups[0].ReplicasOf(learner.Id).Any(replica => replica.Durable.Index > LogIndex.Zero);
+
+    private void NoteSituations(Configuration recovered)
+    {
+        site.Situations.Reach(Situation.StoreRecovered);
+        if (recovered.Members.Any(member => member.Role == MemberRole.Learner))
+            site.Situations.Reach(Situation.RecoveredWithLearner);
+        if (recovered.IsJoint)
+            site.Situations.Reach(Situation.RecoveredWhileMembersChange);
     }
 
     private static async Task<StoreRecovery> OpenAsync(Machine node, string[] copies, NodePlatform platform)

@@ -65,6 +65,7 @@ internal sealed class RestartProcedures(Site site)
         if (cluster.Nodes.Exists(node => node.Protocol < newest))
             return true;
         site.UpgradeAll();
+        RestartLearner();
         site.Insist("the beginning of the history", () => cluster.Groups[^1].HasHistory);
         return true;
     }
@@ -84,6 +85,7 @@ internal sealed class RestartProcedures(Site site)
             site.Serve(node);
         }
 
+        RestartLearner();
         site.Insist("the beginning of the new version", HasBegun);
         return true;
 
@@ -92,6 +94,16 @@ internal sealed class RestartProcedures(Site site)
 
         bool HasBegun() => IsBlocked() || cluster.Nodes.TrueForAll(node =>
             node.Server?.StateMachine.State.Class is { IsUsed: true } hosted && hosted.Version == servers.Code.Newest);
+    }
+
+    /// <summary>As the manual says, a learner needs the new code, too.</summary>
+    private void RestartLearner()
+    {
+        if (site.Cluster.Learner is not { } learner)
+            return;
+        site.Say($"restarts the learner {learner.Address}");
+        site.Troubles.HelpLearner();
+        site.Serve(learner, joins: true);
     }
 
     /// <summary>Stops a node as SIGTERM does.</summary>

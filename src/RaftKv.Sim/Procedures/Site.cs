@@ -65,6 +65,8 @@ internal sealed class Site
 
     public CommandFaults CommandFaults { get; }
 
+    public Troubles Troubles { get; } = new();
+
     public Situations Situations => _cluster.Situations;
 
     /// <inheritdoc cref="SimCluster.Current"/>
@@ -136,7 +138,7 @@ internal sealed class Site
     public T[] Pick<T>(IEnumerable<T> items, int count) => [.. items.OrderBy(_ => Choose.Bits("order")).Take(count)];
 
     /// <summary>A machine that is not in the cluster; null if there is none.</summary>
-    public Machine? Spare() => this.Shuffled(Machines.Except(Cluster.Nodes)).FirstOrDefault();
+    public Machine? Spare() => this.Shuffled(Machines.Except(Cluster.AllNodes)).FirstOrDefault();
 
     /// <summary>Writes what the operator does to the trace.</summary>
     public void Say(string what)
@@ -149,12 +151,19 @@ internal sealed class Site
     /// <summary>Holds the messages from the other nodes to one node back, while an action runs.</summary>
     public void DelayMessagesTo(Machine node, Action meanwhile)
     {
+        var release = DelayMessagesTo(node);
+        meanwhile();
+        release();
+    }
+
+    /// <returns>Delivers the messages.</returns>
+    public Action DelayMessagesTo(Machine node)
+    {
         Say($"delays the messages from the other nodes to {node.Address}");
         var links = Cluster.Nodes.Where(other => other != node)
             .Select(other => World.Network.Link(other.Host.Index, node.Host.Index)).ToList();
         links.ForEach(link => link.Hold());
-        meanwhile();
-        links.ForEach(link => link.Release());
+        return () => links.ForEach(link => link.Release());
     }
 
     /// <summary>Takes the links between a node and the others down, until <see cref="Reconnect"/>.</summary>
@@ -166,7 +175,7 @@ internal sealed class Site
     public static void Upgrade(Machine machine) => machine.Protocol = ProtocolVersions.Supported.Newest;
 
     /// <summary>Gives a new member the newest release that any member has. The log may need it by now.</summary>
-    public void Provision(Machine machine) => machine.Protocol = Cluster.Nodes.Max(node => node.Protocol);
+    public void Provision(Machine machine) => machine.Protocol = Cluster.AllNodes.Max(node => node.Protocol);
 
     /// <summary>Installs the newest release on all machines.</summary>
     public void UpgradeAll()
@@ -190,12 +199,15 @@ internal sealed class Site
     public void Stabilize()
     {
         EndFaults();
+        Troubles.EndUnrest();
         Settle();
     }
 
     /// <summary>Waits until each group has a leader whose members follow it and have its present entries.</summary>
     public void Settle()
     {
+        if (Troubles.UnnoticedAt == World.Now)
+            return;
         var applied = Cluster.Groups.Select(group => group.Applied).ToArray();
         InsistOnNoProblem("the wait for leaders", () => applied
             .Select((index, group) => Unsettled(group, index)).FirstOrDefault(problem => problem is not null));

@@ -123,6 +123,8 @@ internal sealed class StrangerProcedures(Site site, BackupProcedures backups, Da
         site.Say($"ends {stranger} on {machine.Address}");
         foreach (var node in site.Cluster.Nodes.OrderBy(node => node != machine).Where(node => node.Node is null))
             site.Serve(node);
+        if (machine == site.Cluster.Learner)
+            site.Serve(machine, joins: true);
     }
 
     private void UseCommands(Machine lent)

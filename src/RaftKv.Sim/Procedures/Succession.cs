@@ -25,11 +25,12 @@ internal static class Succession
     public static long StopAll(Site site, BackupProcedures backups)
     {
         backups.Finish();
-        var nodes = site.Cluster.Nodes;
+        var nodes = site.Cluster.AllNodes;
         var version = nodes.Max(node => node.Shards?.Map?.Version ?? 0);
         site.Retired.AddRange(
             nodes.Where(KnownCluster.IsVoter).Select(node => (node, node.Directory, node.Id, site.Cluster)));
         site.InAnyOrder(nodes, node => node.Stop());
+        site.Troubles.HelpLearner();
         site.UpgradeAll();
         // Each answer that the clients get from now on must come from the next cluster.
         foreach (var link in site.World.Network.Links)

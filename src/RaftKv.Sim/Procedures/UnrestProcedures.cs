@@ -4,13 +4,16 @@ using RaftKv.Sim.Cluster;
 
 namespace RaftKv.Sim.Procedures;
 
-/// <summary>Lets the operator act at a bad time: while the logs have diverged, or while a member is starting.</summary>
-internal sealed class UnrestProcedures(Site site)
+/// <summary>
+/// Lets the operator act at a bad time: while the logs have diverged, a voter is starting, down or lagging, or a change
+/// of members is half done.
+/// </summary>
+internal sealed class UnrestProcedures(Site site, MemberProcedures members)
 {
     /// <summary>So many entries usually make the old leader's log the longest.</summary>
     private const int UncommittedEntries = 12;
 
-    private Action? _end;
+    private bool IsUntidy => site.Configuration.Operator!.IsUntidy;
 
     /// <summary>Disturbs the cluster, and runs a procedure. The unrest ends by itself if that waits for it.</summary>
     public bool During(Func<bool> procedure)
@@ -19,8 +22,16 @@ internal sealed class UnrestProcedures(Site site)
             return false;
         site.Settle();
         site.IsInUnrest = true;
-        var end = site.Choose.Choose("diverged logs", 3) > 0 ? Diverge() : StartSlowly();
-        _end = end;
+        var end = site.Choose.Choose("diverged logs", IsUntidy ? 8 : 3) switch
+        {
+            0 => StartSlowly(),
+            1 or 2 => Diverge(),
+            3 => Crash(),
+            4 => Lag(),
+            _ => InterruptChange(),
+        };
+        site.Troubles.Unrest = end;
+        site.Troubles.UnnoticedAt = IsUntidy ? site.World.Now : null;
         site.World.After(site.ElectionTimeout * 4, () => End(end));
         var hasRun = procedure();
         End(end);
@@ -31,10 +42,56 @@ internal sealed class UnrestProcedures(Site site)
 
     private void End(Action end)
     {
-        if (_end != end)
-            return;
-        _end = null;
-        end();
+        if (site.Troubles.Unrest == end)
+            site.Troubles.EndUnrest();
+    }
+
+    private Action Crash()
+    {
+        var node = site.Pick(site.Cluster.Nodes);
+        site.Say($"acts while {node.Address} is down");
+        node.Host.Crash(node.LosesPower);
+        site.World.Sleep(site.ElectionTimeout * site.Choose.Choose("absence", 3));
+        return () => node.Host.StartIfDown();
+    }
+
+    private Action Lag()
+    {
+        var release = site.DelayMessagesTo(site.Pick(site.Cluster.Nodes));
+        site.World.Sleep(site.ElectionTimeout);
+        return release;
+    }
+
+    /// <summary>
+    /// Promotes the learner or demotes a voter, while the leader hears no answer. Once all voters have the joint
+    /// configuration, any later leader completes the change.
+    /// </summary>
+    private Action InterruptChange()
+    {
+        var cluster = site.Cluster;
+        var voters = cluster.Nodes.FindAll(KnownCluster.IsVoter);
+        if (voters.Count < 3 || site.Troubles.OfLearner is not null || cluster.LeaderOf(0) is not var (leader, _))
+            return Lag();
+        var node = cluster.Learner ?? site.Pick(voters);
+        var kind = cluster.Learner is null ? MemberChangeKind.Demote : MemberChangeKind.Promote;
+        site.Say($"acts while the change {kind} {node.Member.Id} is half done");
+        var release = site.DelayMessagesTo(leader);
+        var replica = leader.Server!.Replica;
+        leader.Host.Post(() => _ = replica.ChangeMembershipAsync([new(kind, node.Member.Id)]));
+        site.World.Sleep(site.ElectionTimeout / 4);
+        if (voters.TrueForAll(HasJointConfiguration))
+        {
+            members.NoteVote(node, kind);
+            return release;
+        }
+
+        release();
+        members.ChangeVote(node, kind);
+        site.Settle();
+        return Lag();
+
+        static bool HasJointConfiguration(Machine voter) => voter.Server?.Replica.Raft is { } raft
+            && raft.Configuration.IsJoint && raft.DurableIndex >= raft.ConfigurationIndex;
     }
 
     /// <summary>Cuts a leader off with entries that no other node has, and waits while the others go on.</summary>

@@ -111,4 +111,16 @@ internal sealed record ClusterFaultSettings
 
     /// <summary>Mean time between changes of membership; zero: none.</summary>
     public TimeSpan MembershipEvery { get; init; }
+
+    /// <summary>Whether <see cref="Faults.PairFaults"/> remove the very member that waits.</summary>
+    public bool RemovesWaitingMembers { get; init; }
+
+    /// <summary>How rare <see cref="Faults.FileCrashFaults"/> are: one in so many new changes. 0: none.</summary>
+    public int FileChangesPerCrash { get; init; }
+
+    /// <summary>Mean time between <see cref="Faults.LateSnapshotFaults"/>; zero: none.</summary>
+    public TimeSpan LateSnapshotEvery { get; init; }
+
+    /// <summary>True for <see cref="Faults.SnapshotEchoFaults"/>.</summary>
+    public bool EchoesSnapshots { get; init; }
 }

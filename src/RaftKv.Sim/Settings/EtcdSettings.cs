@@ -62,6 +62,9 @@ internal sealed record EtcdSettings
     /// <summary>Whether some changes of the users aim at an open watch.</summary>
     public bool RevokesUnderWatch { get; init; }
 
+    /// <summary>Whether there are <see cref="WaiterLosses"/>, and a user may be deleted while she waits.</summary>
+    public bool StrikesWaiters { get; init; }
+
     /// <summary>How long a password takes to hash; zero: a moment.</summary>
     public TimeSpan HashTime { get; init; }
 
@@ -166,6 +169,7 @@ internal sealed record EtcdSettings
             ReadsInCrowds = true,
             ProbesBarrier = true,
             RevokesUnderWatch = true,
+            StrikesWaiters = true,
             // A quota has room for short keys only.
             HasLongKeys = !hasSpace && keys <= FewKeys && Often(choose, "long keys"),
             HashTime = timeout / Pick(choose, "hash time", 4, 20),

@@ -72,6 +72,7 @@ internal sealed record FaultChoices
         DiskLossAfter = OneIn(5, 4.0, 12),
         LeaderFaultPercent = OneIn(2, 50, 75, 90),
         WaitsPerFault = OneIn(2, 8, 24),
+        FileChangesPerCrash = OneIn(4, 3, 6),
         AimsAtPairs = OneIn(3, true),
         AimsAtMoments = OneIn(2, true),
         StandsStill = OneIn(8, true),
@@ -113,6 +114,8 @@ internal sealed record FaultChoices
     public int[] LeaderFaultPercent { get; init; } = [0];
     public int[] RivalPercent { get; init; } = [0];
     public int[] WaitsPerFault { get; init; } = [0];
+    public int[] FileChangesPerCrash { get; init; } = [0];
+
     public bool[] AimsAtPairs { get; init; } = [false];
     public bool[] TurnsTakeTime { get; init; } = [false];
     public bool[] AimsAtMoments { get; init; } = [false];
@@ -190,6 +193,9 @@ internal sealed record FaultChoices
             ConnectsSlowly = choose.One(ConnectsSlowly),
             SilentProxyEvery = timeout * choose.One(SilentProxyEvery),
             HasLearner = HasLearner.Contains(true) && choose.One(HasLearner),
+            RemovesWaitingMembers = aimsAtPairs,
+            FileChangesPerCrash = seed.TestsServers ? choose.One(FileChangesPerCrash) : 0,
+            EchoesSnapshots = seed.TestsServers && membershipEvery > 0,
         };
     }
 

@@ -50,6 +50,9 @@ internal sealed record OperationSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasLoadBalancer { get; init; }
 
+    /// <summary>Whether clients delete the keys of those who wait for a lock.</summary>
+    public bool DropsWaiters { get; init; }
+
     /// <summary>The weight of updates that read, change and write a key.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Updates { get; init; }
@@ -113,6 +116,7 @@ internal sealed record OperationSettings
                 HasCrowdedClerks = isCrowded,
                 HasLoadBalancer = !isFaultFree && isOneGroup && !hasUsers && choose.Choose("load balancer", 2) == 1,
                 Updates = 6,
+                DropsWaiters = true,
                 // Memory is full before the quota is.
                 MemoryBytes = hasLittleMemory ? Pick(choose, "memory", 8_000, 16_000) : 0,
                 OutgrowsNodes = hasShards && hasLittleMemory,

@@ -23,7 +23,7 @@ internal sealed record OperatorSettings
     /// <summary>Whether the nodes run with etcd's flags; see <see cref="EtcdFlagProcedures"/>.</summary>
     public bool UsesEtcdFlags { get; init; }
 
-    /// <summary>Whether some procedures are <see cref="UnrestProcedures"/>.</summary>
+    /// <summary>Whether three procedures meet unrest. Only saved schedules have this setting.</summary>
     [JsonPropertyName("actsInUnrest")]
     public bool WorksInUnrest { get; init; }
 
@@ -35,6 +35,9 @@ internal sealed record OperatorSettings
 
     /// <summary>Whether some procedures are <see cref="LostLogProcedures"/>.</summary>
     public bool LosesLogs { get; init; }
+
+    /// <summary>Whether any procedure may meet unrest, and a <see cref="LastingLearner"/>.</summary>
+    public bool IsUntidy { get; init; }
 
     /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
     public bool ChangesToEtcdFlags() => UsesEtcdFlags && FirstProtocol < ProtocolVersions.Supported.Newest;
@@ -64,7 +67,7 @@ internal sealed record OperatorSettings
                 VariesOrder = true,
                 Salvages = shards == 0,
                 LosesLogs = true,
-                WorksInUnrest = Often(choose, "unrest"),
+                IsUntidy = Often(choose, "untidy"),
                 Procedures = shards > 0 || usesEtcdFlags ? 4 : 6,
                 FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,
                 CommandFaultPercent = Pick(choose, "mishaps", 0, 50, 50, 75),
@@ -137,6 +140,7 @@ internal sealed record OperatorSettings
         SlowLinkEvery = OneIn(4, 4.0),
         TransferEvery = OneIn(4, 3.0),
         WaitsPerFault = FaultChoices.All.WaitsPerFault,
+        FileChangesPerCrash = FaultChoices.All.FileChangesPerCrash,
         AimsAtPairs = FaultChoices.All.AimsAtPairs,
         AimsAtMoments = FaultChoices.All.AimsAtMoments,
     };

@@ -58,6 +58,7 @@ internal static class SeedKinds
         SeedKind.Bottleneck => BottleneckSettings.Choices(choose),
         SeedKind.Snapshots => Snapshots(SeedChoices.General(choose)),
         SeedKind.ReadLeases => ReadLeases(SeedChoices.General(choose), transfers: Often(choose, "transfers")),
+        SeedKind.Members when choose.Choose("late snapshots", 3) == 0 => LateSnapshots(SeedChoices.General(choose)),
         SeedKind.Members => Members(SeedChoices.General(choose)),
         SeedKind.Rivals => Rivals(SeedChoices.General(choose)),
         SeedKind.HeldReplies => HeldReplies(SeedChoices.General(choose)),
@@ -101,6 +102,7 @@ internal static class SeedKinds
             SlowLinkEvery = [0, 3],
             MembershipEvery = OneIn(6, 4.0),
             LongTurnsEvery = OneIn(3, 4.0),
+            FileChangesPerCrash = [0, 2, 4],
             WaitsPerFault = general.Faults.WaitsPerFault,
             AimsAtPairs = general.Faults.AimsAtPairs,
             AimsAtMoments = general.Faults.AimsAtMoments,
@@ -144,6 +146,25 @@ internal static class SeedKinds
         {
             MembershipEvery = [0.5],
             Always = new() { AimedAt = Moment.MembersChange | Moment.MembersChanged },
+        },
+    };
+
+    /// <summary>A follower gets many entries without a reply, and takes no snapshot of its own.</summary>
+    private static SeedChoices LateSnapshots(SeedChoices general) => general with
+    {
+        Nodes = [3, 3, 4],
+        Duration = [14],
+        Clerks = [1],
+        InflightAppends = [64],
+        InflightBytes = [1 << 20],
+        SnapshotEveryEntries = [1_000_000],
+        TrailingEntries = [0, 2],
+        ChunkBytes = [1000, 64 * 1024],
+        Faults = FaultChoices.Links with
+        {
+            MembershipEvery = [6],
+            FileChangesPerCrash = general.Faults.FileChangesPerCrash,
+            Always = new() { LateSnapshotEvery = general.ElectionTimeout },
         },
     };
 

@@ -101,6 +101,9 @@ internal sealed class ClusterChecks
         Monotonic(node, raft);
         if (_logMatching.Observe(node, raft, _committed))
             Situations.Reach(Situation.EntriesReplaced);
+        var hasInstalled = raft.Snapshot.Index > node.Commit;
+        if (hasInstalled && node.FormerElectorate > raft.Snapshot.Index && raft.LastIndex >= node.FormerElectorate)
+            Situations.Reach(Situation.SnapshotBeforeChangeOfMembers);
         (node.Durable, node.Snapshot) = (raft.DurableIndex, raft.Snapshot.Index);
         node.DurableHardState = raft.DurableHardState;
         var ledTerms = LedTerms;

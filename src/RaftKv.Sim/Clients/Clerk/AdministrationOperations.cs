@@ -68,17 +68,23 @@ internal sealed class AdministrationOperations(
             : member.Id.Value > 1 && job.Draw.OneIn(3) ? (new(MemberChangeKind.Remove, member.Id), null)
             : member.Role == MemberRole.Learner ? (new(MemberChangeKind.Promote, member.Id), MemberRole.Voter)
             : (new(MemberChangeKind.Demote, member.Id), learner);
-        (job.MayBeRejected, job.Outcome) = (true, $": {change.Kind} {change.Id}");
+        job.MayBeRejected = true;
+        var usesExtension = job.Draw.OneIn(4);
+        var settles = !usesExtension && job.Draw.OneIn(2);
+        var isForced = !usesExtension && !settles && job.Draw.OneIn(3);
+        job.Specify($"{change.Kind} {change.Id}{(isForced ? ", forced" : "")}");
+        if (isForced)
+            cluster.Current.Groups[0].Quorum.NoteForced(change.Id);
 #pragma warning disable CS0618 // Programs that were written against a release call the extension method.
-        var now = await (job.Draw.OneIn(4)
+        var now = await (usesExtension
             ? ClerkMemberExtensions.ChangeMembersAsync(job.Clerk, [change], job.Token)
-            : job.Draw.OneIn(2) ? SettledChange.MakeAsync(job.Clerk, change, force: false, job.Token)
-            : job.Clerk.ChangeMembersAsync([change], force: job.Draw.OneIn(3), job.Token));
+            : settles ? SettledChange.MakeAsync(job.Clerk, change, force: false, job.Token)
+            : job.Clerk.ChangeMembersAsync([change], isForced, job.Token));
 #pragma warning restore CS0618
         _openChanges--;
         job.Require(
             !now.IsJoint && (!isAlone || changes != _changes || now.Find(change.Id)?.Role == role), Property,
-            $"({change.Kind} {change.Id}) leads from {old} to {now}");
+            $"leads from {old} to {now}");
     }
 
     public async Task GetStatusAsync(Job job)

@@ -30,7 +30,9 @@ internal sealed record Job(
     public bool MayBeRejected { get; set; }
 
     /// <summary>Whether the operation is an incident. The others must run to their end.</summary>
-    public bool IsDrawn { get; set; }
+    public bool IsDrawn => Incident is not null;
+
+    public Incident? Incident { get; set; }
 
     /// <summary>Whether no other server may answer in the place of the chosen one.</summary>
     public bool AsksOneServer { get; set; }
@@ -50,6 +52,18 @@ internal sealed record Job(
         var scheduler = Client.World.Scheduler;
         Title = $"{Client.NextName()} {text}";
         scheduler.Record(scheduler.Current, TraceKind.Client, 0, 0, $"calls {Title}");
+    }
+
+    /// <summary>Adds to the announcement what the operation has decided only after its first call.</summary>
+    public void Specify(string text)
+    {
+        var world = Client.World;
+        Title += $": {text}";
+        if (!world.Trace.IsRecording)
+            return;
+        world.Trace.Incident = Incident;
+        world.Scheduler.Remark(world.Scheduler.Current, TraceKind.Membership, Title);
+        world.Trace.Incident = null;
     }
 
     /// <summary>Fails the seed unless a condition holds.</summary>

@@ -55,6 +55,15 @@ internal sealed class LockOperations
         return TakeAsync(claim, wait, time);
     }
 
+    /// <summary>Deletes the key of a waiter, and leaves its lease.</summary>
+    public Task DropWaiterAsync(Job job)
+    {
+        var line = Line(_oracle.Present, job.Draw.Any(_names)).OrderBy(item => item.CreateRevision);
+        return line.Skip(1).ToArray() is [_, ..] waiters
+            ? job.ExecuteAsync(KvRequest.Delete(job.Draw.Any(waiters).Key))
+            : Task.CompletedTask;
+    }
+
     /// <summary>Demands that nobody stays in line who has released its lock or has given up.</summary>
     public void CheckLines()
     {

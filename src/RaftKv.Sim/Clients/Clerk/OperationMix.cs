@@ -158,6 +158,7 @@ internal sealed class OperationMix
             (administration, servers.IntrudeAsync), (administration, _shards.ReadAsync),
             (deadlines is not null && settings.ChangesMembers ? 5 : 0, servers.ChangeMembersAsync),
             (settings.Updates, UpdateOperations.UpdateAsync),
+            (settings.DropsWaiters ? 4 * locks : 0, Locks.DropWaiterAsync),
         ];
     }
 }

@@ -221,7 +221,7 @@ internal sealed class StoreClient : RepeatingFaults
                 ? draw.Any(TimeSpan.FromMilliseconds(2), draw.Time(0, 3)) : Timeout.InfiniteTimeSpan,
             Platform.Time);
         var (job, verb) = (new Job(this, _connections[^1], draw, cancellation), "done ");
-        job.IsDrawn = incident is not null;
+        job.Incident = incident;
         _jobs.Add(job);
         try
         {

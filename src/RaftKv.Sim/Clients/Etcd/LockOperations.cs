@@ -16,10 +16,10 @@ internal sealed class LockOperations(Operation operation)
     {
         0 => operation.CallAsync(new LeaderRequest { Name = _name }),
         1 or 2 => operation.InBackground(Activity.Observer, ObserveAsync),
-        _ => operation.InBackground(Activity.Lock, HoldAsync),
+        _ => operation.InBackground(Activity.Lock, () => HoldAsync(operation.Notes.Settings.StrikesWaiters)),
     };
 
-    private async Task HoldAsync()
+    private async Task HoldAsync(bool mayStrike)
     {
         var lease = operation.Choose(8) switch
         {
@@ -39,6 +39,8 @@ internal sealed class LockOperations(Operation operation)
             await WaitPatientlyAsync(call);
         if (call.Exchange.Response is not { } response)
             return;
+        if (mayStrike && !operation.Notes.HaveFaultsEnded && operation.OneIn(2))
+            await StrikeRivalAsync();
         await operation.PauseAsync(operation.Pick(0.2, 0.2, 3));
         var leader = (response as CampaignResponse)?.Leader;
         if (leader is not null && operation.OneIn(2))
@@ -57,6 +59,14 @@ internal sealed class LockOperations(Operation operation)
                 new ProclaimRequest { Leader = leader, Value = NewValue() }, new ResignRequest { Leader = leader },
                 new ResignRequest(), new ResignRequest { Leader = new() }, new UnlockRequest()));
         }
+    }
+
+    /// <summary>Lets another caller queue behind the owner, and strikes it or any other waiter.</summary>
+    private async Task StrikeRivalAsync()
+    {
+        await operation.InBackground(Activity.Lock, () => HoldAsync(mayStrike: false));
+        await operation.PauseAsync(0.3);
+        await new WaiterLosses(operation, Line.Named(_name)).StrikeAsync();
     }
 
     /// <summary>Waits without a deadline. A member owes an answer when it is the caller's turn.</summary>

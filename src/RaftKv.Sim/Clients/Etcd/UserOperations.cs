@@ -10,6 +10,9 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// <summary>The calls of the service Auth. They change the users while other clients log in and use the keys.</summary>
 internal sealed class UserOperations(Operation operation)
 {
+    /// <summary>The user who makes most calls.</summary>
+    public const string Busiest = "alice";
+
     private const string Root = "root";
 
     public static string[] Names { get; } = ["alice", "alice", "zoë", Root];
@@ -74,7 +77,7 @@ internal sealed class UserOperations(Operation operation)
         Note(await (operation.OneIn(4) ? operation.CallAsync(request) : operation.CallAsync(request, Login.Root)));
     }
 
-    /// <summary>Ends the tokens of the busiest user, or takes her role away for a moment.</summary>
+    /// <summary>Ends the tokens of the busiest user, or takes her or her role away for a moment.</summary>
     public async Task SuspendUserAsync()
     {
         if (operation.OneIn(3))
@@ -83,8 +86,13 @@ internal sealed class UserOperations(Operation operation)
             return;
         }
 
-        await AllAsync(() => new AuthUserRevokeRoleRequest { Name = "alice", Role = "r1" });
+        var deletes = operation.Notes.Settings.StrikesWaiters && operation.OneIn(3);
+        await AllAsync(() => deletes
+            ? new AuthUserDeleteRequest { Name = Busiest }
+            : new AuthUserRevokeRoleRequest { Name = Busiest, Role = "r1" });
         await operation.PauseAsync(1);
+        if (deletes)
+            await AllAsync(() => Add(Busiest));
         await AllAsync(() => new AuthUserGrantRoleRequest { User = "alice", Role = "r1" });
     }
 

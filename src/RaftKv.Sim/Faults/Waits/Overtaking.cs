@@ -19,6 +19,8 @@ internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer v
 
     private bool _isCutOff;
 
+    private int TrailingEntries => machine.Node?.Options.Replica.TrailingEntries ?? 0;
+
     /// <summary>Whether the others can commit without a server.</summary>
     public static bool IsPossible(Raft raft) =>
         !raft.IsBlank && (raft.Configuration.Voters.Count >= 3 || !raft.Configuration.IsVoter(raft.Id));
@@ -44,7 +46,7 @@ internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer v
             return true;
         if (leader.Replica.Raft.Log.BaseIndex > raft.LastIndex)
             return false;
-        leader.Node.Loop.Post(_ => DropLog(leader, raft.LastIndex), null);
+        leader.Node.Loop.Post(_ => DropLog(leader, raft.LastIndex, TrailingEntries), null);
         return true;
     }
 
@@ -59,13 +61,15 @@ internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer v
         .SelectMany(cluster.ServersOf).Where(server => server.Replica.Raft.Role == Role.Leader)
         .MaxBy(server => server.Replica.Raft.Term);
 
+    public static void AppendFiller(KvServer leader) => _ = leader.ExecuteAsync(_filler).AsTask();
+
     /// <summary>Appends entries until even the trailing ones begin after an index. Then it takes a snapshot.</summary>
-    private void DropLog(KvServer leader, LogIndex index)
+    public static void DropLog(KvServer leader, LogIndex index, int trailingEntries)
     {
         var replica = leader.Replica;
-        var needed = index.Value + 1 + (machine.Node?.Options.Replica.TrailingEntries ?? 0);
+        var needed = index.Value + 1 + trailingEntries;
         for (var last = replica.Raft.LastIndex.Value; last < needed; last++)
-            _ = leader.ExecuteAsync(_filler).AsTask();
+            AppendFiller(leader);
         var mayCut = replica is { IsStopped: false, Snapshots.IsSaving: false, State.IsConsistent: true };
         if (mayCut && replica.Applied.Value >= needed && replica.Snapshots.LastCut.Index.Value < needed)
             replica.Snapshots.TakeNow();

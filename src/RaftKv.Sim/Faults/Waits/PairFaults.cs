@@ -183,7 +183,7 @@ internal sealed class PairFaults : InterruptingFaults
                 Depose(target, length);
                 break;
             case InterruptionKind.Members:
-                _causes.Membership.Change(Choose);
+                _causes.Membership.Change(Choose, target.Server.Replica.Raft.Id);
                 Prolong(host, Cluster.Leader(Choose)?.Host);
                 break;
             case InterruptionKind.Snapshot:

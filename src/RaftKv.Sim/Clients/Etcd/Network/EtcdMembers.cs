@@ -51,6 +51,8 @@ internal sealed class EtcdMembers
 
     public IReadOnlyList<SimNode> Hosts => _cluster.Hosts;
 
+    public Situations Situations => _cluster.Situations;
+
     /// <inheritdoc cref="EtcdSettings.SendsBursts"/>
     public bool GetsBursts => _settings.SendsBursts;
 
