@@ -34,6 +34,6 @@ public sealed partial class PlantedBugTests
         Assert.Matches(Header(), File.ReadAllText(patch));
     }
 
-    [GeneratedRegex(@"^Bug: .+\.\n(Sweep: .+\n)?\ndiff --git ")]
+    [GeneratedRegex(@"^Bug: .+\.\n(Source: https://\S+\n)?(Sweep: .+\n)?\ndiff --git ")]
     private static partial Regex Header();
 }

@@ -145,6 +145,9 @@ internal enum Situation
 
     /// <summary>The data of a recovery ends in the middle of a change of members.</summary>
     RecoveredWhileMembersChange,
+
+    /// <summary>After the faults, a majority that can spare no server elects a leader.</summary>
+    ElectedByBareMajority,
 }
 
 /// <summary>The situations that one run has reached.</summary>

@@ -27,7 +27,7 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
         if (cluster.Leader(choose) is not { } leader)
             return;
         var raft = leader.Server!.Replica.Raft;
-        var mayRemove = configuration.ClusterFaults.RemovesWaitingMembers;
+        var mayRemove = configuration.ClusterFaults.ChangesAnyMember;
         var changes = mayRemove && waiting is { } id && Swarm.Often(choose, "removes the waiting one")
             ? [new(MemberChangeKind.Remove, id)]
             : Draw(choose, raft.Id, raft.Configuration.Members);
@@ -63,7 +63,7 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
         [
             .. members.Where(member => member.Role == MemberRole.Learner).Select(member => member.Id),
         ];
-        switch (choose.Choose("change", 10))
+        switch (choose.Choose("change", configuration.ClusterFaults.ChangesAnyMember ? 12 : 10))
         {
             case < 3:
                 return [.. Add(1)];
@@ -83,11 +83,22 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
                 return [new(MemberChangeKind.Remove, Any([.. members.Select(member => member.Id)]))];
             case 9 when voters.Length > 1:
                 return [new(MemberChangeKind.Demote, Any(voters))];
+            case >= 10:
+                return [AnyChangeOf(members[choose.Choose("member", members.Count)], choose)];
             default:
                 return [];
         }
 
         NodeId Any(NodeId[] ids) => ids[choose.Choose("member", ids.Length)];
+    }
+
+    /// <summary>Many of these do not fit the member's role. A host has one address, so a move keeps it.</summary>
+    private static MemberChange AnyChangeOf(Member member, IDecisions choose)
+    {
+        var kind = Swarm.Pick(choose, "kind", [.. Enum.GetValues<MemberChangeKind>(), MemberChangeKind.Move]);
+        return kind is MemberChangeKind.AddLearner or MemberChangeKind.Move
+            ? new(kind, member.Id, member.Address)
+            : new(kind, member.Id);
     }
 
     /// <summary>Starts new servers, as long as there are unused hosts.</summary>

@@ -19,6 +19,8 @@ namespace RaftKv.Sim.Faults;
 internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.Workload.ReadProbeEvery, Concern.Workload, lane: -1)
 {
+    private const int ProbesOfNewLeader = 6;
+
     private static readonly KvRequest _get = KvRequest.Get("k0");
 
     private bool UsesEtcdApi => configuration is { Etcd.ProbesBarrier: true, Workload.ReadProbeEvery.Ticks: > 0 };
@@ -29,10 +31,27 @@ internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfigu
         var group = cluster.Current.Groups[0];
         if (UsesEtcdApi)
             group.CommandApplied += (index, _, _) => JoinWaitingReads(isNew: index > group.Applied);
+        if (configuration is { ClusterFaults.ProbesNewLeaders: true, Raft.LeaseReads: true }
+            && configuration.Workload.ReadProbeEvery > TimeSpan.Zero)
+            cluster.Elected += leader => Begin(() => ProbeUntilFirstCommit(leader.Server, ProbesOfNewLeader));
     }
 
     protected override void Strike() =>
         Probe(server => server.Replica.Raft.Role == Role.Leader || Choose.Choose("any", 8) == 7);
+
+    /// <summary>A leader may get its lease before it knows what is committed. That lasts for about one flush.</summary>
+    private void ProbeUntilFirstCommit(KvServer? leader, int probes)
+    {
+        var pause = configuration.Faults.Latency + (configuration.Faults.FlushLatency / 2);
+        Later(Choose.Exponential("pause", pause), () =>
+        {
+            if (probes == 0 || leader?.Replica.Raft is not { Role: Role.Leader } raft
+                || raft.CommitIndex >= cluster.Checks.LastCommitted)
+                return;
+            Probe(server => server.Replica.Raft.Leader == raft.Id);
+            ProbeUntilFirstCommit(leader, probes - 1);
+        });
+    }
 
     /// <summary>A barrier that is under way may miss a new command, so a further read must not rely on it.</summary>
     private void JoinWaitingReads(bool isNew)

@@ -65,6 +65,7 @@ internal sealed class SeedFaults
             new FileCrashFaults(world, cluster, configuration),
             new LateSnapshotFaults(world, cluster, configuration, membership),
             new SnapshotEchoFaults(world, cluster, configuration),
+            new AbsenceFaults(world, cluster, configuration, clients),
             new ReadProbes(world, cluster, configuration),
             .. AimedFaults.At(configuration.ClusterFaults.AimedAt, world, cluster, configuration.Faults),
         ];

@@ -16,6 +16,12 @@ internal sealed class MemberProcedures(Site site)
         if (site.Cluster.Shards > 0)
             return false;
         var (node, spare) = (site.Pick(Nodes), site.Spare());
+        if (site.Cluster.Learner is { } learner && spare is not null && site.Choose.Choose("the learner", 3) == 0)
+        {
+            MoveLearner(learner, spare);
+            return true;
+        }
+
         var mustGrow = Nodes.Count == 1 || (Nodes.Count == 2 && !site.Reorders());
         switch (mustGrow ? 0 : site.Choose.Choose("change", 4))
         {
@@ -167,11 +173,7 @@ internal sealed class MemberProcedures(Site site)
     private void Move(Machine from, Machine to)
     {
         site.Settle();
-        site.Say($"moves node {from.Id} from {from.Address} to {to.Address}");
-        from.Stop();
-        (to.Id, to.Directory) = (from.Id, site.NewDirectory());
-        to.Protocol = from.Protocol;
-        from.Files.CopyTo(to.Files);
+        CopyNode(from, to);
         Nodes[Nodes.IndexOf(from)] = to;
         if (!site.HasFaults && site.Often("starts too early"))
         {
@@ -180,9 +182,29 @@ internal sealed class MemberProcedures(Site site)
             to.Stop();
         }
 
-        site.Insist("client member move", (Clerk clerk) => SettledChange.MakeAsync(
-            clerk, new(MemberChangeKind.Move, to.Member.Id, to.Address), force: false, default).AsTask());
+        AnnounceMove(to);
         site.Serve(to);
         site.Settle();
     }
+
+    private void MoveLearner(Machine from, Machine to)
+    {
+        site.Troubles.HelpLearner();
+        CopyNode(from, to);
+        site.Cluster.Learner = to;
+        AnnounceMove(to);
+        site.Serve(to, joins: true);
+    }
+
+    private void CopyNode(Machine from, Machine to)
+    {
+        site.Say($"moves node {from.Id} from {from.Address} to {to.Address}");
+        from.Stop();
+        (to.Id, to.Directory) = (from.Id, site.NewDirectory());
+        to.Protocol = from.Protocol;
+        from.Files.CopyTo(to.Files);
+    }
+
+    private void AnnounceMove(Machine to) => site.Insist("client member move", (Clerk clerk) => SettledChange.MakeAsync(
+        clerk, new(MemberChangeKind.Move, to.Member.Id, to.Address), force: false, default).AsTask());
 }

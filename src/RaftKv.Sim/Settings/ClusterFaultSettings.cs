@@ -112,14 +112,23 @@ internal sealed record ClusterFaultSettings
     /// <summary>Mean time between changes of membership; zero: none.</summary>
     public TimeSpan MembershipEvery { get; init; }
 
-    /// <summary>Whether <see cref="Faults.PairFaults"/> remove the very member that waits.</summary>
-    public bool RemovesWaitingMembers { get; init; }
+    /// <summary>Whether any kind of change may hit any member, also the one at which a call waits.</summary>
+    public bool ChangesAnyMember { get; init; }
+
+    /// <summary>True for <see cref="Faults.BareMajority"/>.</summary>
+    public bool RepairsBareMajority { get; init; }
+
+    /// <summary>Whether the <see cref="Faults.ReadProbes"/> ask all servers right after each election.</summary>
+    public bool ProbesNewLeaders { get; init; }
 
     /// <summary>How rare <see cref="Faults.FileCrashFaults"/> are: one in so many new changes. 0: none.</summary>
     public int FileChangesPerCrash { get; init; }
 
     /// <summary>Mean time between <see cref="Faults.LateSnapshotFaults"/>; zero: none.</summary>
     public TimeSpan LateSnapshotEvery { get; init; }
+
+    /// <summary>Mean time between <see cref="Faults.AbsenceFaults"/>; zero: none.</summary>
+    public TimeSpan AbsenceEvery { get; init; }
 
     /// <summary>True for <see cref="Faults.SnapshotEchoFaults"/>.</summary>
     public bool EchoesSnapshots { get; init; }

@@ -65,6 +65,9 @@ internal sealed record EtcdSettings
     /// <summary>Whether there are <see cref="WaiterLosses"/>, and a user may be deleted while she waits.</summary>
     public bool StrikesWaiters { get; init; }
 
+    /// <summary>Whether some watches start so far ahead that faults meet them before their first revision.</summary>
+    public bool WatchesFuture { get; init; }
+
     /// <summary>How long a password takes to hash; zero: a moment.</summary>
     public TimeSpan HashTime { get; init; }
 
@@ -170,6 +173,7 @@ internal sealed record EtcdSettings
             ProbesBarrier = true,
             RevokesUnderWatch = true,
             StrikesWaiters = true,
+            WatchesFuture = true,
             // A quota has room for short keys only.
             HasLongKeys = !hasSpace && keys <= FewKeys && Often(choose, "long keys"),
             HashTime = timeout / Pick(choose, "hash time", 4, 20),

@@ -123,6 +123,8 @@ internal sealed record FaultChoices
     public bool[] StandsStill { get; init; } = [false];
     public bool[] LosesLinksForGood { get; init; } = [false];
     public bool[] ConnectsSlowly { get; init; } = [false];
+    public bool[] RepairsBareMajority { get; init; } = [false];
+
     public bool[] HasLearner { get; init; } = [false];
 
     public FaultSettings Draw(IDecisions choose, TimeSpan timeout, TimeSpan duration, bool hasReadLeases) => new()
@@ -164,6 +166,7 @@ internal sealed record FaultChoices
         // Aimed faults need a heap that can be full, even if it seldom fills up by chance.
         if (aimsAtPairs && fullHeapEvery == 0 && Often(choose, "limited heap"))
             fullHeapEvery = RareFullHeap;
+        var hasCaches = seed is { Etcd.Mix: { Users: > 0 } or { Watches: > 4 } } or { Operations.HasUsers: true };
         return Always with
         {
             MembershipEvery = timeout * membershipEvery,
@@ -193,8 +196,11 @@ internal sealed record FaultChoices
             ConnectsSlowly = choose.One(ConnectsSlowly),
             SilentProxyEvery = timeout * choose.One(SilentProxyEvery),
             HasLearner = HasLearner.Contains(true) && choose.One(HasLearner),
-            RemovesWaitingMembers = aimsAtPairs,
+            ChangesAnyMember = seed.TestsServers,
+            ProbesNewLeaders = seed.TestsServers,
+            RepairsBareMajority = seed.TestsServers && diskLossAfter == 0 && choose.One(RepairsBareMajority),
             FileChangesPerCrash = seed.TestsServers ? choose.One(FileChangesPerCrash) : 0,
+            AbsenceEvery = aimsAtPairs && hasCaches && seed.Operator is null ? timeout * 4 : default,
             EchoesSnapshots = seed.TestsServers && membershipEvery > 0,
         };
     }

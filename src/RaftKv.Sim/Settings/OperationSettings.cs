@@ -53,6 +53,9 @@ internal sealed record OperationSettings
     /// <summary>Whether clients delete the keys of those who wait for a lock.</summary>
     public bool DropsWaiters { get; init; }
 
+    /// <summary>Whether there are <see cref="Clients.DoubtOperations"/>.</summary>
+    public bool LosesAnswers { get; init; }
+
     /// <summary>The weight of updates that read, change and write a key.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Updates { get; init; }
@@ -117,6 +120,7 @@ internal sealed record OperationSettings
                 HasLoadBalancer = !isFaultFree && isOneGroup && !hasUsers && choose.Choose("load balancer", 2) == 1,
                 Updates = 6,
                 DropsWaiters = true,
+                LosesAnswers = !isFaultFree && isOneGroup,
                 // Memory is full before the quota is.
                 MemoryBytes = hasLittleMemory ? Pick(choose, "memory", 8_000, 16_000) : 0,
                 OutgrowsNodes = hasShards && hasLittleMemory,

@@ -145,6 +145,7 @@ internal static class SeedKinds
         Faults = general.Faults with
         {
             MembershipEvery = [0.5],
+            RepairsBareMajority = [true],
             Always = new() { AimedAt = Moment.MembersChange | Moment.MembersChanged },
         },
     };
@@ -162,7 +163,8 @@ internal static class SeedKinds
         ChunkBytes = [1000, 64 * 1024],
         Faults = FaultChoices.Links with
         {
-            MembershipEvery = [6],
+            MembershipEvery = [6, 0.5],
+            RepairsBareMajority = [true],
             FileChangesPerCrash = general.Faults.FileChangesPerCrash,
             Always = new() { LateSnapshotEvery = general.ElectionTimeout },
         },
@@ -178,7 +180,12 @@ internal static class SeedKinds
         AppendBytes = [1],
         InflightAppends = [1],
         ReadProbeEvery = [0.25],
-        Faults = FaultChoices.Background with { RivalPercent = [50, 75, 90], MembershipEvery = OneIn(6, 2.0) },
+        Faults = FaultChoices.Background with
+        {
+            RivalPercent = [50, 75, 90],
+            MembershipEvery = OneIn(6, 2.0),
+            RepairsBareMajority = [false, true],
+        },
     };
 
     /// <summary>These faults need an exact sequence of leaders.</summary>

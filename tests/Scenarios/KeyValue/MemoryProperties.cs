@@ -47,6 +47,18 @@ public sealed class MemoryProperties
     }
 
     [Fact]
+    public void A_write_to_a_full_scratch_file_keeps_no_extent()
+    {
+        using var file = new LabScratchFile { IsFull = true };
+        var space = new ScratchSpace(new ValueMemory(maxBytes: 4, () => file));
+        Assert.Throws<IOException>(() => space.Write([1, 2]));
+        file.IsFull = false;
+
+        Assert.Equal(0, space.Write([3]));
+        Assert.Equal(1, space.Bytes);
+    }
+
+    [Fact]
     public void A_value_that_is_read_again_and_again_comes_back_from_the_disk_once()
     {
         var space = new ScratchSpace(new ValueMemory(maxBytes: 4, () => new LabScratchFile()));

@@ -123,6 +123,67 @@ public sealed class ReportTests : IDisposable
         Assert.EndsWith($": ‹b>a,{new string('x', 154)}…\n", diagram, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_report_lists_only_the_messages_that_were_on_their_way(bool isFoundLater)
+    {
+        FailureReport.Write(new Letters(isFoundLater).ScheduleOf(1), Page, timeLimit: TimeSpan.Zero);
+
+        var section = Regex.Match(File.ReadAllText(Page), @"<h2>Messages in flight[\s\S]*?<pre>([\s\S]*?)</pre>");
+        Assert.Equal("1.000000 s  a → b  &lt;second&gt;", section.Groups[1].Value.Trim());
+    }
+
+    [Fact]
+    public void The_messages_in_flight_include_those_of_connections()
+    {
+        var result = (Clusters.Small(1) with { Until = "append entr" }).Run(TextWriter.Null);
+
+        // The first follower has got the leader's entry, and the second has not.
+        var first = result.Trace.First(line => line.Text.Contains("append entr", StringComparison.Ordinal));
+        var other = Assert.Single(result.InFlight, line => line.Text.Contains("append entr", StringComparison.Ordinal));
+        Assert.NotEqual(first.Node, other.Node);
+        Assert.Equal(first.SentTicks, other.TimeTicks);
+    }
+
+    [Fact]
+    public void An_incident_says_which_change_of_a_member_it_was()
+    {
+        var schedules = Enumerable.Sequence(1UL, 1000UL, 1UL).Select(seed => Schedule.Of(seed))
+            .Where(schedule => schedule.Configuration.Operations is { ChangesMembers: true });
+
+        var incidents = schedules.SelectMany(schedule => schedule.Run(TextWriter.Null).Trace)
+            .Where(line => line.Incident is not null);
+
+        Assert.Contains(incidents, line => Regex.IsMatch(line.Text, @"^c\d\.\d+ change a member: \w+ n\d"));
+    }
+
+    /// <summary>Sends a message each second, and fails while the second one travels.</summary>
+    private sealed class Letters(bool isFoundLater) : Scenario<CounterSettings>
+    {
+        protected override CounterSettings Draw(IDecisions choose) => new(Limit: 0) { Faults = new() };
+
+        protected override void Run(ScenarioRun run, CounterSettings settings)
+        {
+            var sender = run.World.AddNode("a", _ => { });
+            var receiver = run.World.AddNode("b", _ => { });
+            receiver.MessageHandler = (_, _) => { };
+            sender.Start();
+            receiver.Start();
+            var failsAt = TimeSpan.FromSeconds(1) + TimeSpan.FromTicks(1);
+            if (!isFoundLater)
+                run.World.After(failsAt, () => run.Fail("letters arrive", "one is late"));
+            foreach (var text in (string[])["first", "<second>", "third"])
+            {
+                sender.Post(() => sender.Send(receiver, text));
+                run.World.RunFor(TimeSpan.FromSeconds(1));
+            }
+
+            if (isFoundLater)
+                run.World.Scheduler.FailEarlier(failsAt.Ticks, new TimeoutException());
+        }
+    }
+
     private sealed record CounterSettings(int Limit) : ScenarioSettings;
 
     /// <summary>Throws at its third operation.</summary>

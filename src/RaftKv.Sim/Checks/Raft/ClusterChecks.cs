@@ -46,6 +46,17 @@ internal sealed class ClusterChecks
     /// <summary>The situations that the run has reached.</summary>
     public Situations Situations { get; }
 
+    /// <summary>Whether the other servers are a quorum of the committed configuration, and of any later one.</summary>
+    public bool IsQuorumWithout(IReadOnlySet<NodeId> absent)
+    {
+        var all = _nodes.SelectMany(node => node.Electorates, (node, each) => (Node: node, each.Index, each.Electorate))
+            .ToList();
+        var inForce = all.Where(each => each.Index <= each.Node.Commit && !absent.Contains(each.Node.Id))
+            .Select(each => each.Index).DefaultIfEmpty().Max();
+        return all.Count > 0
+            && all.TrueForAll(each => each.Index < inForce || each.Electorate.IsQuorum(id => !absent.Contains(id)));
+    }
+
     /// <summary>Tells the checks that a node has lost its disk. Its earlier votes and entries still count.</summary>
     public void DiskLost(NodeId id) => _nodes[id] = new NodeView(id) { BeforeDiskLoss = _nodes[id] };
 

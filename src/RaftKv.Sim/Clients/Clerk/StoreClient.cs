@@ -103,6 +103,23 @@ internal sealed class StoreClient : RepeatingFaults
         await CloseAsync(job);
     }
 
+    /// <summary>Creates a further Clerk for one operation, which must close it.</summary>
+    public Connection ConnectTo(string server, TimeSpan timeout)
+    {
+        var calls = new CheckedCalls(World, () => Mix.Store, NextName);
+        var options = _connections[^1].Options with
+        {
+            Endpoints = [server],
+            Reads = ReadOptions.Default,
+            OperationTimeout = timeout,
+            Observer = calls,
+            Sending = calls.Sending,
+        };
+        var connection = new Connection(new Clerk(Platform, options), options, calls);
+        _connections.Insert(0, connection);
+        return connection;
+    }
+
     /// <summary>Cancels the operations that the client has drawn.</summary>
     public void CancelJobs() =>
         _host.Post(() => _jobs.FindAll(job => job.IsDrawn).ForEach(job =>

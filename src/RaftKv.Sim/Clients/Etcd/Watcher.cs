@@ -57,6 +57,8 @@ internal sealed class Watcher(Operation operation)
             Fragment = operation.OneIn(2),
             WatchId = operation.OneIn(5) ? 1 + operation.Choose(3) : 0,
         };
+        if (_notes.Settings.WatchesFuture && operation.OneIn(6))
+            request.StartRevision = _notes.Revision + operation.Pick(10, 30, 100);
         if (operation.OneIn(5))
             request.Filters.Add(operation.Pick(FilterType.Noput, FilterType.Nodelete));
         return request;

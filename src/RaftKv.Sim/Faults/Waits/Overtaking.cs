@@ -39,15 +39,20 @@ internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer v
             return true;
         }
 
-        if (!_isCutOff)
-            cluster.SetLinks(machine.Host, isUp: false);
-        _isCutOff = true;
+        CutOff();
         if (FindLeader() is not { } leader)
             return true;
         if (leader.Replica.Raft.Log.BaseIndex > raft.LastIndex)
             return false;
         leader.Node.Loop.Post(_ => DropLog(leader, raft.LastIndex, TrailingEntries), null);
         return true;
+    }
+
+    public void CutOff()
+    {
+        if (!_isCutOff)
+            cluster.SetLinks(machine.Host, isUp: false);
+        _isCutOff = true;
     }
 
     /// <summary>Connects the server again.</summary>

@@ -52,8 +52,11 @@ public sealed class OperatorTests
     [Theory]
     [InlineData(@"the operator acts while n\d is cut off")]
     [InlineData(@"the operator acts while n\d is starting")]
+    [InlineData(@"the operator acts while n\d is down")]
+    [InlineData(@"the operator acts while the learner n\d is down")]
+    [InlineData("the operator acts while the change .* is half done")]
     public void Clients_get_answers_after_an_act_at_a_bad_time(string act) =>
-        RequireAnswerAfter(act, "", drawn => drawn is { Operator.WorksInUnrest: true, Nodes: 3 });
+        RequireAnswerAfter(act, "", drawn => drawn is { Operator.IsUntidy: true, Nodes: 3 });
 
     private static bool UpgradesForEtcd(SeedConfiguration drawn) =>
         drawn is { Etcd: not null, Nodes: 3, Operator.FirstProtocol: ProtocolVersions.WithEtcdRules };
