@@ -99,6 +99,21 @@ public sealed class BusyLinkScenarios
         Assert.Equal(role, Leader.Raft.Role);
     }
 
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(0, false)]
+    public void A_leader_that_stops_receiving_hands_over_if_a_backlog_has_kept_it(int backlogSeconds, bool handsOver)
+    {
+        _cluster.Lose = message => message.To == Id(1);
+        Transmit(_current, backlogSeconds);
+
+        _cluster.Pass(_pause * 4);
+
+        Assert.Equal(Role.Follower, Leader.Raft.Role);
+        Assert.False(Leader.Raft.HoldsLease(Leader.Now));
+        Assert.Equal(handsOver, _cluster[2].Raft.Role == Role.Leader);
+    }
+
     [Fact]
     public void A_transfer_waits_while_the_successor_receives_the_backlog()
     {

@@ -65,6 +65,19 @@ public sealed partial class Raft
         follower.Followed(Math.Max(earned, _rounds.BegunAt(round)));
     }
 
+    /// <summary>
+    /// A backlog lets a leader notice later that it has lost its quorum. If the followers still hear it, it makes up
+    /// for that by saving them their election timeout. It has stepped down, so no lease relies on that timeout.
+    /// </summary>
+    private void HandOverAfterBacklog()
+    {
+        var hadBacklog = Configuration.Reached(_followedAt) >= _rounds.ConfirmedAt + _options.HeartbeatInterval.Ticks;
+        var successor = BestSuccessor();
+        // The successor of a transfer may stand already, and a second one would split the vote.
+        if (hadBacklog && successor != NodeId.None && Successor == NodeId.None)
+            Send(new Message(Id, successor, Term, ++_lastNumber, default(TimeoutNow)));
+    }
+
     private bool MayWaitBehindOtherGroups(long since) =>
         _now - since < _options.ElectionTimeout.Ticks * TimeoutsBehindOtherGroups;
 }

@@ -63,6 +63,7 @@ public sealed partial class Raft
         if (HasLostQuorum)
         {
             StepDown(NoticeKind.QuorumLost, value: _now - _rounds.ConfirmedAt);
+            HandOverAfterBacklog();
             return;
         }
 
