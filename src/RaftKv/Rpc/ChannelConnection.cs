@@ -17,8 +17,11 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     private readonly CallProgress _progress;
     private ulong _lastCorrelation;
 
-    // When a call first timed out since anything has arrived; null if none has.
+    // Since when a response is overdue; null if no call has timed out since anything has arrived.
     private long? _overdueSince;
+
+    // When anything last arrived, and the newest call at that time.
+    private (long At, ulong Correlation) _lastArrival;
 
     public ChannelConnection(
         NodePlatform platform, RpcIdentity self, string address, NodeId expected, RpcOptions options)
@@ -48,8 +51,8 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     public int MaxBodyBytes => _options.MaxBodyBytes;
 
     /// <summary>
-    /// Whether nothing has arrived for so long since a call timed out. While requests are still on their way, the link
-    /// may only be slow, and TCP notices if it is dead.
+    /// Whether nothing has arrived for so long since a response was due. While requests are still on their way, the
+    /// link may only be slow, and TCP notices if it is dead.
     /// </summary>
     public bool IsSilentFor(TimeSpan time) =>
         _overdueSince is { } since && _time.GetElapsedTime(since) >= time && Dialer.UnsentBytes == 0;
@@ -90,7 +93,7 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     public void Received(in Frame frame)
     {
         string? error = null;
-        _overdueSince = null;
+        NoteArrival();
         HasAnswered |= Calls.Contains(frame.Correlation);
         LongPolls.Remove(frame.Correlation);
         if (frame.Kind is FrameKind.Response or FrameKind.Rejection && Calls.Count > 0)
@@ -129,7 +132,7 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     /// <inheritdoc/>
     public void ReceivedPartOfLargeFrame()
     {
-        _overdueSince = null;
+        NoteArrival();
         _progress.AdvanceAll();
     }
 
@@ -143,7 +146,7 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
         if (Calls.Count == 0)
             _progress.Clear();
         if (result is { Outcome: RpcOutcome.TimedOut, KeepsServer: false } && Dialer.IsReady)
-            _overdueSince ??= _time.GetTimestamp();
+            _overdueSince ??= DueAt(correlation);
         if (_requests.Remove(correlation))
         {
             LongPolls.Remove(correlation);
@@ -171,6 +174,19 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
         Calls.Dispose();
         Lost(RpcResult.Failed(RpcOutcome.ConnectionLost, "the channel was closed"));
     }
+
+    private void NoteArrival()
+    {
+        _overdueSince = null;
+        _lastArrival = (_time.GetTimestamp(), _lastCorrelation);
+    }
+
+    /// <summary>
+    /// When the silence began to count for a call that times out now. Arrivals extend a call, so one that has seen them
+    /// stop has already waited longer than others.
+    /// </summary>
+    private long DueAt(ulong correlation) =>
+        correlation <= _lastArrival.Correlation ? _lastArrival.At : _time.GetTimestamp();
 
     private void Answer(ulong correlation, KvReply reply)
     {

@@ -54,6 +54,22 @@ public sealed class ProgressTests : IDisposable
     }
 
     [Fact]
+    public void A_retry_gets_a_new_connection_if_the_answers_to_a_queue_have_stopped()
+    {
+        using var channel = Open();
+        Task<RpcResult>[] calls = [Put(channel), Put(channel)];
+        Pass(100);
+        _world.Commands[0].Reply.Send(RpcWorld.Ok("first"));
+        _world.Network.Deliver();
+        _world.Time.Advance(RpcWorld.Second);
+        Assert.Equal(RpcOutcome.TimedOut, calls[1].Now().Outcome);
+
+        _ = Put(channel);
+
+        Assert.Equal(2, _world.Network.Dials);
+    }
+
+    [Fact]
     public void An_answer_is_progress_for_later_calls_but_not_for_earlier_ones()
     {
         using var channel = Open();
