@@ -50,6 +50,8 @@ internal sealed class Store
                 AttemptTimeout = AttemptTimeout,
                 Incarnation = () => Node.Incarnation,
                 OperationTimeout = limits.RequestTimeout,
+                // etcd waits so long for any request. Without progress, this member gives up earlier.
+                AdvancingTimeout = limits.RequestTimeout + (2 * node.Replica.Raft.ElectionTimeout),
                 // A large result does not travel back from the leader. This member makes it when it applies the write.
                 Sending = static write => write.Request.Views?.Await(write),
                 Reads = new ReadOptions { Servers = [node.Address] },

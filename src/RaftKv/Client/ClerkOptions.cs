@@ -30,8 +30,8 @@ public sealed record ClerkOptions
     internal Func<RequestState>? LocalProgress { get; init; }
 
     /// <summary>
-    /// How long an attempt that advances may last, even beyond <see cref="OperationTimeout"/>. It is for background
-    /// work, which would only begin the same request again.
+    /// How long an operation that advances may last, even beyond <see cref="OperationTimeout"/>. It is for a node's
+    /// own Clerks, whose callers would only begin the same request again.
     /// </summary>
     internal TimeSpan AdvancingTimeout { get; init; }
 

@@ -50,7 +50,7 @@ internal sealed class OperationBudget
     {
         get
         {
-            var left = Wait - _time.GetElapsedTime(_began);
+            var left = Wait - Elapsed;
             return left > TimeSpan.Zero ? RoundUp(left) : TimeSpan.Zero;
         }
     }
@@ -70,10 +70,13 @@ internal sealed class OperationBudget
     /// <summary>Whether every attempt goes to the same server.</summary>
     public bool HasOneServer => (_operation?.Servers ?? _known.Addresses).Count == 1;
 
+    /// <summary>The time since the operation began.</summary>
+    public TimeSpan Elapsed => _time.GetElapsedTime(_began);
+
     /// <summary>The remaining time.</summary>
     public TimeSpan TimeLeft => _timeout == Timeout.InfiniteTimeSpan
         ? TimeSpan.MaxValue
-        : _timeout - _time.GetElapsedTime(_began);
+        : _timeout - Elapsed;
 
     /// <summary>At least two, so that a single server is retried at once when its connection breaks.</summary>
     private int TriesPerRound => Math.Max(2, _known.Addresses.Count);

@@ -91,6 +91,7 @@ internal sealed class RetryLoop : IDisposable
         while (!budget.IsOver && isNeeded?.Invoke() != false)
         {
             var left = budget.TimeLeft;
+            var leftIfAdvancing = _options.AdvancingTimeout - budget.Elapsed;
             var address = budget.Servers?.Current ?? _leader.Current;
             var channel = budget.Servers is null ? _channels.To(address) : _channels.ToChosen(address);
             var patience = AttemptTimeoutAt(channel) + budget.WaitLeft;
@@ -98,7 +99,7 @@ internal sealed class RetryLoop : IDisposable
             var call = attempt(channel, new CallTimeout(timeout)
             {
                 Silence = _options.AttemptTimeout,
-                Longest = left > _options.AdvancingTimeout ? left : _options.AdvancingTimeout,
+                Longest = left > leftIfAdvancing ? left : leftIfAdvancing,
                 IsOnlyServer = budget.HasOneServer,
             });
             var waits = isProbed && !call.IsCompleted;

@@ -3,6 +3,7 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Scenarios.Rigs;
+using RaftKv.Sim.World;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
@@ -34,6 +35,34 @@ public sealed class PatientCallTests
 
         Assert.Equal(getsMajority ? null : GrpcStatus.Unavailable, (await call.End)?.Status);
         Assert.Equal(getsMajority, rig.Now - began < EtcdLimits.Default.RequestTimeout);
+    });
+
+    [Theory]
+    [InlineData(600_000, true)]
+    [InlineData(800_000, false)]
+    public void A_forwarded_put_that_advances_gets_as_long_as_in_etcd(int bytes, bool succeeds) => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 2)
+        {
+            HasOwnHosts = true,
+            Etcd = EtcdLimits.Default,
+            Configure = options => LabCluster.WithTimeout(options, Rig.Ms(1000)),
+        };
+        await cluster.StartAsync();
+        var leader = cluster.HostOf(cluster.Leader);
+        var follower = cluster.HostOf(cluster.Follower);
+        var member = cluster.EtcdOf(cluster.Follower);
+        var network = rig.World.Network;
+        Link[] links = [network.Link(leader.Index, follower.Index), network.Link(follower.Index, leader.Index)];
+        foreach (var link in links)
+            link.Wire = new SharedWire(rig.World.Scheduler) { BytesPerSecond = 200_000 };
+        var put = new PutRequest(_put) { Value = ByteString.CopyFrom(new byte[bytes]) };
+        var began = rig.Now;
+
+        var failure = await LabCluster.OnAsync(cluster.Follower, () => new LabCall(member, put, login: null).End);
+
+        Assert.Equal(succeeds, failure is null);
+        Assert.InRange(rig.Now - began, Rig.Ms(6000), Rig.Ms(7100));
     });
 
     [Fact]
