@@ -63,7 +63,8 @@ internal static class StoreBackup
         // The address of a member may have gone to another cluster of the same name.
         var life = EndpointCluster.LifeOf(endpoints);
         await using var ours = clerk.Within(life.Founding, life.Incarnation);
-        var silent = new HashSet<string>();
+        var asked = endpoints.Select(answer => answer.Address).ToHashSet();
+        var silent = SilentOf(endpoints).ToHashSet();
         if (ours.Group != GroupId.First || await ReadMapAsync(ours, cancellationToken) is not { } map)
             return [await SaveGroupAsync(ours, name)];
         var (temporary, partName) = (name + TemporaryFiles.Suffix, $"{name}.part{TemporaryFiles.Suffix}");
@@ -93,14 +94,15 @@ internal static class StoreBackup
             await disk.DeleteAsync(temporary);
         }
 
-        // Reads from a follower if one answers, so that the leader has no extra work. A server that has failed for one
-        // shard comes last for the others, because each attempt costs a whole time-out.
+        // Reads from a follower if one answers, so that the leader has no extra work. A server that tells no status, or
+        // has failed for another shard, comes last, because each attempt costs a whole timeout.
         async Task<SavedPart> SaveGroupAsync(Clerk group, string file)
         {
             if (endpoints.Exists(LastCopy.HasLostFiles)
                 && await LastCopy.FindAsync(group, cancellationToken) is { } last)
                 return await SaveLastCopyAsync(group, last, file);
             var (members, leader) = await group.GetMembersAsync(cancellationToken);
+            await FindSilentAsync(group, members);
             string[] servers =
             [
                 .. members.Members.OrderBy(member => (silent.Contains(member.Address), member.Id == leader))
@@ -123,6 +125,15 @@ internal static class StoreBackup
                     skipped?.Invoke(servers[i], failure);
                 }
             }
+        }
+
+        async Task FindSilentAsync(Clerk group, Configuration members)
+        {
+            string[] others = [.. members.Members.Select(member => member.Address).Except(asked)];
+            if (others.Length == 0)
+                return;
+            asked.UnionWith(others);
+            silent.UnionWith(SilentOf(await EndpointCluster.AskAsync(group, group.Group, others, cancellationToken)));
         }
 
         async Task<SavedPart> SaveLastCopyAsync(Clerk group, LastCopy last, string file)
@@ -224,6 +235,9 @@ internal static class StoreBackup
                     new Configuration(founders.Members, highest, founding), options.KeyValue, bump, load);
         });
     }
+
+    private static IEnumerable<string> SilentOf(List<ServerAnswer> answers) =>
+        answers.Where(answer => answer.Status is null).Select(answer => answer.Address);
 
     /// <summary>The endpoints may not have known the incarnation yet. The server that sent the backup does.</summary>
     private static async Task<uint> FindOriginAsync(ClusterLife life, Clerk reader, string server)

@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
@@ -102,6 +103,24 @@ public sealed class SlowLinkTests
             Assert.InRange(rig.Now - began, onLink, (onLink * 1.1) + Rig.Ms(15 * roundTripMs));
             Assert.InRange(down.Bytes, values * ValueBytes, 1.1 * values * ValueBytes);
         });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_backup_does_not_wait_for_a_dead_follower(bool isNamed) => Run(3, values: 1, async (rig, cluster, _) =>
+    {
+        var leader = cluster.HostOf(cluster.Leader).Name;
+        var dead = cluster.HostOf(cluster.Follower);
+        dead.Crash(isPowerLoss: true);
+        var options = OptionsFor(leader) with { Endpoints = isNamed ? [leader, dead.Name] : [leader] };
+        await using var clerk = new Clerk(rig.Platform, options);
+        var began = rig.Now;
+
+        var saved = Assert.Single(await StoreBackup.SaveAsync(clerk, rig.Platform.Disk, "backup"));
+
+        Assert.NotEqual(leader, saved.Server);
+        Assert.InRange(rig.Now - began, TimeSpan.Zero, 2 * options.AttemptTimeout);
+    });
 
     [Fact]
     public void A_backup_joins_pieces_of_different_lengths() => Rig.Run(async rig =>
