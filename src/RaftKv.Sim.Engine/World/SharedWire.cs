@@ -11,13 +11,17 @@ internal sealed class SharedWire(Scheduler scheduler) : SimEvent
     /// <summary>A fast wire has longer segments, because each one costs events.</summary>
     private const int MostSegmentsPerSecond = 200;
 
+    /// <summary>A very slow wire has shorter ones, so that one there and one back fit in an election timeout.</summary>
+    private const int LeastSegmentsPerSecond = 10;
+
     // The connections that have something to send. The first one has its turn.
     private readonly Queue<Sender> _senders = [];
 
     public int BytesPerSecond { get; set; } = int.MaxValue;
 
     /// <summary>The most bytes that a connection sends in one turn.</summary>
-    public int SegmentBytes => Math.Max(EthernetSegmentBytes, BytesPerSecond / MostSegmentsPerSecond);
+    public int SegmentBytes => Math.Clamp(
+        EthernetSegmentBytes, BytesPerSecond / MostSegmentsPerSecond, BytesPerSecond / LeastSegmentsPerSecond);
 
     /// <summary>All bytes that were given to the wire, including those that still wait.</summary>
     public long Bytes { get; set; }

@@ -32,6 +32,10 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
         // The follower's restart would move the leaders of the side groups.
         if (rig.HasNarrowLinks && configuration.SideGroups == 0)
             new CopyCheck(rig).Run();
+        // The heartbeats of side groups would take too much of this check's link.
+        if (rig.Settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false }
+            && configuration.SideGroups == 0)
+            new LongWriteCheck(rig).Run();
         new FullLoadCheck(rig).Run();
         new OverloadCheck(rig).Run();
     }

@@ -33,6 +33,8 @@ internal sealed class BottleneckRig
         // A client must not repeat a write that waits behind the members' links either.
         if (Settings.Place == BottleneckPlace.MemberLinks)
             world.Network.Rules.Add(CountBytesOfClients);
+        if (HasNarrowLinks)
+            world.Network.Rules.Add(CountValuesToFollowers);
         if (Settings.Client != BottleneckClient.Clerk)
         {
             cluster.ServerStarted += (host, server, options, platform) => cluster.Machines[host].Services =
@@ -77,6 +79,9 @@ internal sealed class BottleneckRig
     public long Terms =>
         Cluster.Groups.Sum(group => Cluster.ServersOf(group).Max(server => server.Replica.Raft.Term.Value));
 
+    /// <summary>How often a Clerk has sent a value to a member that does not lead.</summary>
+    public int ValuesToFollowers { get; private set; }
+
     private IEnumerable<Machine> Running => Cluster.Machines.Where(machine => machine.Server is not null);
 
     /// <summary>Spreads the leaders evenly, so that none moves by itself, and opens the clients' sessions.</summary>
@@ -111,6 +116,11 @@ internal sealed class BottleneckRig
             }
         }
     }
+
+    /// <summary>A client of the seed's API that calls the leader, and outwaits every timeout of a member.</summary>
+    public ILoadClient NewPatientClient() => Settings.Client == BottleneckClient.Clerk
+        ? new ClerkLoadClient([Operator])
+        : new EtcdLoadClient(World, _host, () => Leader, Waiting.Patience);
 
     /// <summary>Names the next part of the run in the trace.</summary>
     public void Say(string text) => World.Scheduler.Remark(null, TraceKind.Client, text);
@@ -162,6 +172,14 @@ internal sealed class BottleneckRig
     {
         if (transmission.From == _host.Index)
             _bytesOfClients += transmission.Frames.Length;
+        return RuleAction.Pass;
+    }
+
+    private RuleAction CountValuesToFollowers(in Transmission transmission)
+    {
+        var isValue = transmission.From == _host.Index && transmission.Frames.Length >= Value.Length;
+        if (isValue && transmission.To != Leader.Host.Index)
+            ValuesToFollowers++;
         return RuleAction.Pass;
     }
 

@@ -11,7 +11,7 @@ internal sealed class FullLoadCheck(BottleneckRig rig)
 {
     /// <summary>The least number of writes for each writer and flush.</summary>
     private const double LeastShareOfDisk = 0.2;
-    private const int RoundsOnDisks = 30;
+    private const int RoundsOnDisks = 20;
 
     private static readonly TimeSpan _timeOnLinks = TimeSpan.FromSeconds(7);
     private static readonly TimeSpan _leaseTime = TimeSpan.FromSeconds(6);

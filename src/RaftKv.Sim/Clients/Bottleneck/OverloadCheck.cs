@@ -58,12 +58,17 @@ internal sealed class OverloadCheck(BottleneckRig rig)
     private void CheckBurst()
     {
         var terms = rig.Terms;
+        var strayValues = rig.ValuesToFollowers;
         var backlog = AddBacklog(rig.Settings.Burst);
         // At their deadline, a client drops the writes that it has not given to a connection.
         var sent = rig.Settings.Deadline + ((_shortBacklog + Step) * rig.Settings.Connections);
         var isDropped = rig.Settings.Place == BottleneckPlace.ClientLinks && sent < backlog;
         RequireRecovery("a burst", isDropped ? sent : backlog);
         rig.RequireSameTerms(terms, "a burst");
+        // A call that misses its deadline in a queue is no reason to look for another leader.
+        rig.Require(
+            rig.ValuesToFollowers == strayValues, "work that progresses is not repeated",
+            $"a burst has sent {rig.ValuesToFollowers - strayValues} values to followers, although the leader stayed");
     }
 
     private void CheckTransfer()
