@@ -51,6 +51,25 @@ public sealed class SlowElectionScenarios
     }
 
     [Fact]
+    public void Rivals_with_equal_timeouts_stand_more_than_a_flush_apart_after_a_split_vote()
+    {
+        TestServer[] rivals = [new(1, 2) { AutoPersist = false }, new(2, 2) { AutoPersist = false }];
+        var cluster = new TestCluster(rivals);
+
+        // A disk counts as slow from its second flush.
+        for (var flushes = 0; flushes < 2; flushes++)
+        {
+            Array.ForEach(rivals, rival => rival.Elapse());
+            cluster.Pass(_flush);
+            Array.ForEach(rivals, rival => rival.Persist());
+            cluster.Run();
+        }
+
+        var lead = TimeSpan.FromTicks(cluster[2].Raft.ElectionDeadline - cluster[1].Raft.ElectionDeadline);
+        Assert.InRange(lead, 2 * _flush, 5 * _flush);
+    }
+
+    [Fact]
     public void A_repeated_vote_does_not_elect_a_leader_again_that_has_stepped_down()
     {
         var cluster = TestCluster.Of(3, options => options with { PreVote = true, CheckQuorum = true });

@@ -129,6 +129,20 @@ public sealed partial class Raft
         }
 
         Send(new Message(Id, message.From, Term, message.Number, new VoteReply(granted)), Gate());
+        if (Role == Role.Candidate && DiskStretch > 1)
+            YieldToRival(message.From, request);
+    }
+
+    /// <summary>
+    /// On slow disks, a candidacy stays unknown for a whole flush, so random timeouts often split the vote again.
+    /// Instead, the rival with the better log, or else with the lower id, stands first in the next term.
+    /// </summary>
+    private void YieldToRival(NodeId rival, in RequestVote request)
+    {
+        var hasSameLog = request.LastLogIndex == Log.LastIndex && request.LastLogTerm == Log.LastTerm;
+        var goesFirst = hasSameLog ? rival < Id : IsUpToDate(request.LastLogIndex, request.LastLogTerm);
+        if (goesFirst)
+            _electionDeadline = _now + ((_electionTimeout + _options.ElectionTimeout.Ticks) * DiskStretch);
     }
 
     /// <summary>
@@ -141,7 +155,7 @@ public sealed partial class Raft
     private void OnVoteDurable()
     {
         // Rivals would grant a pre-vote at once, and the next term would waste the votes that are still being flushed.
-        _electionDeadline = _now + (_electionTimeout * DiskStretch);
+        _electionDeadline = Math.Max(_electionDeadline, _now + (_electionTimeout * DiskStretch));
         if (Role == Role.Candidate)
             CountVote(Id, granted: true);
     }
