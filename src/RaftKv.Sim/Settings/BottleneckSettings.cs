@@ -66,7 +66,8 @@ internal sealed record BottleneckSettings
         return new SeedChoices(timeout)
         {
             Bottleneck = settings with { LosesPower = Often(choose, "power loss") },
-            Nodes = hasSideGroups ? [3] : place == BottleneckPlace.Disks ? [3, 5] : [3, 3, 3, 5],
+            // Among five, two candidates with fast disks compete for the slow votes.
+            Nodes = hasSideGroups ? [3] : settings.HasUnlikeDisks ? [5] : [3, 3, 3, 5],
             SideGroups = [hasSideGroups ? 3 : 0],
             Duration = [0],
             Faults = new() { LatencyMs = [0.3, 3], FlushMs = [0.5] },
@@ -126,7 +127,7 @@ internal sealed record BottleneckSettings
         Place = BottleneckPlace.Disks,
         Client = DrawClient(choose),
         Step = electionTimeout / Pick(choose, "step", 30, 10, 5),
-        Writers = Pick(choose, "writers", 1, 8),
+        Writers = Pick(choose, "writers", 1, 4),
         Deadline = TimeSpan.FromSeconds(Pick(choose, "deadline", 5, 30)),
         SlowFlush = TimeSpan.FromMilliseconds(Pick(choose, "slow flush", 350, 1000, 1400)),
         HasUnlikeDisks = Often(choose, "unlike disks"),

@@ -2,6 +2,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd;
+using RaftKv.KeyValue;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -33,8 +34,6 @@ internal sealed class BottleneckRig
         // A client must not repeat a write that waits behind the members' links either.
         if (Settings.Place == BottleneckPlace.MemberLinks)
             world.Network.Rules.Add(CountBytesOfClients);
-        if (HasNarrowLinks)
-            world.Network.Rules.Add(CountValuesToFollowers);
         if (Settings.Client != BottleneckClient.Clerk)
         {
             cluster.ServerStarted += (host, server, options, platform) => cluster.Machines[host].Services =
@@ -79,8 +78,9 @@ internal sealed class BottleneckRig
     public long Terms =>
         Cluster.Groups.Sum(group => Cluster.ServersOf(group).Max(server => server.Replica.Raft.Term.Value));
 
-    /// <summary>How often a Clerk has sent a value to a member that does not lead.</summary>
-    public int ValuesToFollowers { get; private set; }
+    /// <summary>How many puts the running members have referred to a leader.</summary>
+    public long ReferredPuts =>
+        Running.Sum(machine => machine.Server!.Operations.Of(KvOperation.Put, KvStatus.NotLeader));
 
     private IEnumerable<Machine> Running => Cluster.Machines.Where(machine => machine.Server is not null);
 
@@ -172,14 +172,6 @@ internal sealed class BottleneckRig
     {
         if (transmission.From == _host.Index)
             _bytesOfClients += transmission.Frames.Length;
-        return RuleAction.Pass;
-    }
-
-    private RuleAction CountValuesToFollowers(in Transmission transmission)
-    {
-        var isValue = transmission.From == _host.Index && transmission.Frames.Length >= Value.Length;
-        if (isValue && transmission.To != Leader.Host.Index)
-            ValuesToFollowers++;
         return RuleAction.Pass;
     }
 

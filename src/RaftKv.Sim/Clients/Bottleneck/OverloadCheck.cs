@@ -46,7 +46,7 @@ internal sealed class OverloadCheck(BottleneckRig rig)
         if (rig.HasNarrowLinks)
             CheckBurst();
         else
-            RequireRecovery("the slowing of the disks", MostElections * ElectionTime);
+            CheckSlowDisks();
         // An older leader lacks what is checked here, and with several groups the leaders would move back.
         if (rig.Settings.HasOlderFollowers || rig.Cluster.SideGroups.Count > 0)
             return;
@@ -58,7 +58,7 @@ internal sealed class OverloadCheck(BottleneckRig rig)
     private void CheckBurst()
     {
         var terms = rig.Terms;
-        var strayValues = rig.ValuesToFollowers;
+        var referredPuts = rig.ReferredPuts;
         var backlog = AddBacklog(rig.Settings.Burst);
         // At their deadline, a client drops the writes that it has not given to a connection.
         var sent = rig.Settings.Deadline + ((_shortBacklog + Step) * rig.Settings.Connections);
@@ -67,8 +67,25 @@ internal sealed class OverloadCheck(BottleneckRig rig)
         rig.RequireSameTerms(terms, "a burst");
         // A call that misses its deadline in a queue is no reason to look for another leader.
         rig.Require(
-            rig.ValuesToFollowers == strayValues, "work that progresses is not repeated",
-            $"a burst has sent {rig.ValuesToFollowers - strayValues} values to followers, although the leader stayed");
+            rig.ReferredPuts == referredPuts, "work that progresses is not repeated",
+            $"a burst has sent {rig.ReferredPuts - referredPuts} puts to followers, although the leader stayed");
+    }
+
+    /// <summary>Once slow flushes are usual, a leader stays although its followers finish theirs first.</summary>
+    private void CheckSlowDisks()
+    {
+        RequireRecovery("the slowing of the disks", MostElections * ElectionTime);
+        var terms = rig.Terms;
+        var disk = rig.Leader.Host.DiskFaults;
+        var longerFlush = Step * 1.25;
+        disk.LeastFlushTime = longerFlush;
+        // The second write just misses the flush of the first.
+        AddBacklog(Step);
+        rig.World.Sleep(Step / 10);
+        AddBacklog(Step);
+        rig.World.Sleep(2 * longerFlush);
+        disk.LeastFlushTime = Step;
+        rig.RequireSameTerms(terms, "a write that waits for two flushes");
     }
 
     private void CheckTransfer()

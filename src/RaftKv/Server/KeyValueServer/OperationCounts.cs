@@ -25,13 +25,16 @@ internal sealed class OperationCounts
     /// <summary>Counts a command.</summary>
     public void Add(KvOperation operation, KvStatus result) => _counts[IndexOf(operation, result)]++;
 
+    /// <summary>How many commands have had this result.</summary>
+    public long Of(KvOperation operation, KvStatus result) => _counts[IndexOf(operation, result)];
+
     /// <summary>
     /// Returns the number of successes of each operation, and of every other result that has occurred.
     /// </summary>
     public IEnumerable<Measurement<long>> Measure() =>
         from operation in LabelNames<KvOperation>.All
         from result in LabelNames<KvStatus>.All
-        let count = _counts[IndexOf(operation.Value, result.Value)]
+        let count = Of(operation.Value, result.Value)
         where count > 0 || result.Value == KvStatus.Ok
         select new Measurement<long>(count, new("operation", operation.Label), new("result", result.Label));
 
