@@ -31,6 +31,24 @@ public sealed class SlowElectionScenarios
     }
 
     [Fact]
+    public void The_pre_vote_of_the_first_slow_voter_does_not_waste_the_vote_of_the_second()
+    {
+        var cluster = TestCluster.Of(5, options => options with { PreVote = true, CheckQuorum = true });
+        cluster[3].AutoPersist = cluster[4].AutoPersist = false;
+        // Server 2 only grants pre-votes, as a rival does.
+        cluster.Lose = message => message.From == Id(5)
+            || (message.From == Id(2) && message.Kind != MessageKind.PreVoteReply);
+        cluster.Pass(_flush);
+
+        cluster[3].Persist();
+        cluster.Pass(2 * cluster[1].Options.HeartbeatInterval);
+        cluster[4].Persist();
+        cluster.Run();
+
+        Assert.Equal((Role.Leader, new Term(1)), (cluster[1].Raft.Role, cluster[1].Raft.Term));
+    }
+
+    [Fact]
     public void The_wait_grows_with_slow_flushes_but_not_with_one_hang_or_with_lost_elections()
     {
         var server = new TestServer(1, 3) { AutoPersist = false };

@@ -169,7 +169,18 @@ public sealed partial class Raft
         // The request leaves only after our own vote is durable. An earlier reply is forged.
         if (Role is Role.Candidate or Role.PreCandidate && message.Term == Term && message.Number == _electionNumber
             && DurableHardState == new HardState(Term, Id))
+        {
+            if (Role == Role.PreCandidate && !_votes.HasAnswered(message.From))
+                ResumeElection();
             CountVote(message.From, message.VoteReply.Granted);
+        }
+    }
+
+    /// <summary>After one slow voter, the others are about to answer. A new term would waste their flushes.</summary>
+    private void ResumeElection()
+    {
+        Role = Role.Candidate;
+        RestartElectionTimer();
     }
 
     private void CountVote(NodeId voter, bool granted)

@@ -1,3 +1,5 @@
+using RaftKv.Diagnostics;
+
 namespace RaftKv.Consensus;
 
 // Pre-votes: dissertation §9.6, and §4.2.3 for servers that hear a leader.
@@ -30,6 +32,8 @@ public sealed partial class Raft
     /// </summary>
     private void OnPreVote(in Message message)
     {
+        if (Assertions.AreOn && IsFlushingVote)
+            throw Assertions.Failed($"{Id} answers a pre-vote, which would leave with its vote for {VotedFor}");
         var request = message.PreVote;
         var granted = !IsBlank && message.Term >= Term
             && IsUpToDate(request.LastLogIndex, request.LastLogTerm);
