@@ -146,6 +146,16 @@ public sealed class ClientFalseAlarmTests
         Assert.Null(result.Violation);
     }
 
+    [Fact]
+    public void A_server_in_the_middle_of_an_entry_may_still_have_the_old_roles()
+    {
+        var path = Path.Combine(Repository.Root, "tests/Scenarios/Sim/Seeds/roles-change-in-a-paused-entry.json");
+
+        var result = ScheduleFile.Read(path, ClusterScenario.Instance).Schedule.Run();
+
+        Assert.Null(result.Violation);
+    }
+
     private static (ScenarioRun Run, SimCluster Cluster) Create(SeedConfiguration settings)
     {
         var run = new ScenarioRun(Schedule.Of(1) with { Settings = settings }, false, false, escapes: null);
