@@ -27,7 +27,7 @@ internal sealed class AbsenceFaults(
         var follower = Choose.One(followers);
         var overtaking = new Overtaking(cluster, follower, follower.Server!);
         overtaking.CutOff();
-        if (clients.CanChangePermissions)
+        if (clients.CanChangePermissions && Swarm.Often(Choose, "users"))
             clients.ChangePermissions();
         else if (clients.CanCompact)
             clients.Compact(Choose);

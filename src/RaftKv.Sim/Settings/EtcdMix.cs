@@ -40,6 +40,10 @@ internal sealed record EtcdMix
     /// <summary>Locks and watches that wait while the history is compacted and the leader is lost.</summary>
     public static EtcdMix LongWaits { get; } = new() { Puts = 25, Compactions = 15, Watches = 4, Locks = 12 };
 
+    /// <summary>All that a member keeps beside its store, and must renew when a snapshot replaces that.</summary>
+    public static EtcdMix Absences { get; } =
+        new() { Ranges = 4, Puts = 25, Deletes = 3, Leases = 3, Watches = 8, Locks = 8, Users = 3 };
+
     public static EtcdMix Draw(IDecisions choose, OperatorSettings? theOperator = null) => new()
     {
         Ranges = Pick(choose, "ranges", 10, 25),

@@ -82,6 +82,7 @@ internal sealed record EtcdSettings
         {
             0 => EtcdMix.LongReads,
             1 => EtcdMix.LongWaits,
+            2 => EtcdMix.Absences,
             _ => EtcdMix.Draw(choose),
         };
         var readsLong = mix == EtcdMix.LongReads;
@@ -99,11 +100,12 @@ internal sealed record EtcdSettings
         {
             Nodes = [3, 3, 3, 3, 3, 3, 3, 3, 3, 3, 4, 5, 5, 2, 2, 1],
             Duration = [duration],
+            TrailingEntries = mix == EtcdMix.Absences ? [0] : general.TrailingEntries,
             Clerks = [clients],
             Callers = [callers],
             Keys = [keys],
             ThinkTime = [duration * clients * callers / operations],
-            Faults = faults with
+            Faults = mix == EtcdMix.Absences ? FaultChoices.Absences(general.ElectionTimeout) : faults with
             {
                 PartitionEvery = mix == EtcdMix.LongWaits ? [5] : faults.PartitionEvery,
                 AimsAtPairs = FaultChoices.MostSeeds,

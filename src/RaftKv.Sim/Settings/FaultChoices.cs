@@ -81,6 +81,16 @@ internal sealed record FaultChoices
         SilentProxyEvery = OneIn(8, 12.0),
     };
 
+    /// <summary>
+    /// Followers miss changes, and nothing else fails. So the clients get far, and build the state that is missed.
+    /// </summary>
+    public static FaultChoices Absences(TimeSpan electionTimeout) => ReliableLinks with
+    {
+        LatencyMs = [0.3, 1, 3],
+        FlushMs = [0.1, 0.5, 2],
+        Always = new() { AbsenceEvery = electionTimeout * 2 },
+    };
+
     /// <summary>The faults that make a kind of seed, so that all its seeds have them.</summary>
     public ClusterFaultSettings Always { get; init; } = new();
 
@@ -166,7 +176,6 @@ internal sealed record FaultChoices
         // Aimed faults need a heap that can be full, even if it seldom fills up by chance.
         if (aimsAtPairs && fullHeapEvery == 0 && Often(choose, "limited heap"))
             fullHeapEvery = RareFullHeap;
-        var hasCaches = seed is { Etcd.Mix: { Users: > 0 } or { Watches: > 4 } } or { Operations.HasUsers: true };
         return Always with
         {
             MembershipEvery = timeout * membershipEvery,
@@ -200,7 +209,6 @@ internal sealed record FaultChoices
             ProbesNewLeaders = seed.TestsServers,
             RepairsBareMajority = seed.TestsServers && diskLossAfter == 0 && choose.One(RepairsBareMajority),
             FileChangesPerCrash = seed.TestsServers ? choose.One(FileChangesPerCrash) : 0,
-            AbsenceEvery = aimsAtPairs && hasCaches && seed.Operator is null ? timeout * 4 : default,
             EchoesSnapshots = seed.TestsServers && membershipEvery > 0,
         };
     }

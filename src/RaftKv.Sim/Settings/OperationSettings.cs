@@ -98,6 +98,7 @@ internal sealed record OperationSettings
         var hasQuota = !hasManyKeys && choose.Choose("quota", 3) == 0;
         var hasLittleMemory = hasQuota && choose.Choose("little memory", hasShards ? 4 : 2) > 0;
         var isCrowded = choose.Choose("crowded Clerks", isFaultFree ? 2 : 3) == 1;
+        var losesAnswers = !isFaultFree && isOneGroup && !hasManyKeys && choose.Choose("lost answers", 4) == 0;
         var keys = hasManyKeys ? ManyKeys : hasUsers ? KeysOfUsers : Pick(choose, "keys", 3, 13, 13, 40);
         var seed = general with
         {
@@ -120,7 +121,7 @@ internal sealed record OperationSettings
                 HasLoadBalancer = !isFaultFree && isOneGroup && !hasUsers && choose.Choose("load balancer", 2) == 1,
                 Updates = 6,
                 DropsWaiters = true,
-                LosesAnswers = !isFaultFree && isOneGroup,
+                LosesAnswers = losesAnswers,
                 // Memory is full before the quota is.
                 MemoryBytes = hasLittleMemory ? Pick(choose, "memory", 8_000, 16_000) : 0,
                 OutgrowsNodes = hasShards && hasLittleMemory,
@@ -129,7 +130,9 @@ internal sealed record OperationSettings
             Shards = hasShards ? Pick(choose, "shards", 1, 2, 3) : 0,
             SideGroups = others is 3 or 4 ? [1, 1, 2] : [0],
             Duration = [15],
-            Faults = isFaultFree ? new() : Fewer(general.Faults, hasShards, isOneGroup, hasLittleMemory),
+            Faults = isFaultFree ? new()
+                : losesAnswers ? FaultChoices.Absences(general.ElectionTimeout)
+                : Fewer(general.Faults, hasShards, isOneGroup, hasLittleMemory),
             SnapshotRate = OneIn(3, 100_000),
             Mix = WorkloadMix.Unused,
             Clerks = [2, 3],

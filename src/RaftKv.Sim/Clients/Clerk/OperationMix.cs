@@ -159,7 +159,7 @@ internal sealed class OperationMix
             (deadlines is not null && settings.ChangesMembers ? 5 : 0, servers.ChangeMembersAsync),
             (settings.Updates, UpdateOperations.UpdateAsync),
             (settings.DropsWaiters ? 4 * locks : 0, Locks.DropWaiterAsync),
-            (settings.LosesAnswers ? 3 : 0, new DoubtOperations(_cluster, _configuration).WriteAsync),
+            (settings.LosesAnswers ? 15 : 0, new DoubtOperations(_cluster, _configuration).WriteAsync),
         ];
     }
 }

@@ -51,7 +51,7 @@ internal sealed class EtcdWorkload : IWorkload
                 lane => _notes.Begin(Activity.Caller, () => CallAsync(client, lane)))));
         }
 
-        if (configuration.ClusterFaults.AimsAtPairs)
+        if (configuration.ClusterFaults is { AimsAtPairs: true } or { AbsenceEvery.Ticks: > 0 })
             _hosts.Add(AddClient("admin", client => _interrupter = client));
         _hosts.Add(AddClient("witness", client => _witness.Follow(client, () => IsDone)));
         _hosts.Add(AddClient("closer", async client =>
