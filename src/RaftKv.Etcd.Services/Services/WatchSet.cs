@@ -222,7 +222,8 @@ internal sealed class WatchSet(
         var changes = batch.Read(watch);
         if (changes.Count == 0 && batch.IsFull)
             return false;
-        var header = store.Header(reader.Next - 1);
+        // A snapshot also wakes a watch of the future. All progress would wait for the revision in its header.
+        var header = store.Header(Math.Min(reader.Next - 1, Revision));
         var unsent = _unsent.Bytes + watch.Add(changes, header, store.Limits.MaxRequestBytes);
         var hasMemory = !reader.IsWithinRevision || _unsent.TryResize(unsent);
         _unsent.Resize(unsent);
