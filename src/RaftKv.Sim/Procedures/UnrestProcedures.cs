@@ -18,12 +18,14 @@ internal sealed class UnrestProcedures(Site site, MemberProcedures members)
     /// <summary>Disturbs the cluster, and runs a procedure. The unrest ends by itself if that waits for it.</summary>
     public bool During(Func<bool> procedure)
     {
-        if (site.Cluster.Nodes.Count < 3)
+        var canGrowToTwo = site.Cluster is { Nodes.Count: 1, Learner: not null };
+        if (site.Cluster.Nodes.Count < 3 && !canGrowToTwo)
             return false;
         site.Settle();
         site.IsInUnrest = true;
         var end = site.Choose.Choose("diverged logs", IsUntidy ? 8 : 3) switch
         {
+            _ when canGrowToTwo => InterruptChange(),
             0 => StartSlowly(),
             1 or 2 => Diverge(),
             3 => Crash(),
@@ -69,8 +71,10 @@ internal sealed class UnrestProcedures(Site site, MemberProcedures members)
     private Action InterruptChange()
     {
         var cluster = site.Cluster;
+        site.Troubles.HelpLearner();
+        site.World.Sleep(site.ElectionTimeout);
         var voters = cluster.Nodes.FindAll(KnownCluster.IsVoter);
-        if (voters.Count < 3 || site.Troubles.OfLearner is not null || cluster.LeaderOf(0) is not var (leader, _))
+        if (voters.Count < Math.Min(3, cluster.Nodes.Count) || cluster.LeaderOf(0) is not var (leader, _))
             return Lag();
         var node = cluster.Learner ?? site.Pick(voters);
         var kind = cluster.Learner is null ? MemberChangeKind.Demote : MemberChangeKind.Promote;

@@ -53,8 +53,11 @@ internal sealed class ClusterChecks
             .ToList();
         var inForce = all.Where(each => each.Index <= each.Node.Commit && !absent.Contains(each.Node.Id))
             .Select(each => each.Index).DefaultIfEmpty().Max();
+
+        // A server that has no configuration yet does not vote.
+        var present = all.Select(each => each.Node.Id).Except(absent).ToHashSet();
         return all.Count > 0
-            && all.TrueForAll(each => each.Index < inForce || each.Electorate.IsQuorum(id => !absent.Contains(id)));
+            && all.TrueForAll(each => each.Index < inForce || each.Electorate.IsQuorum(present.Contains));
     }
 
     /// <summary>Tells the checks that a node has lost its disk. Its earlier votes and entries still count.</summary>
