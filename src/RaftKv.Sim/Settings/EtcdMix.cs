@@ -42,7 +42,7 @@ internal sealed record EtcdMix
 
     /// <summary>All that a member keeps beside its store, and must renew when a snapshot replaces that.</summary>
     public static EtcdMix Absences { get; } =
-        new() { Ranges = 4, Puts = 25, Deletes = 3, Leases = 3, Watches = 8, Locks = 8, Users = 3 };
+        new() { Ranges = 4, Puts = 25, Deletes = 3, Leases = 3, Watches = 8, Locks = 8, Users = 3, Members = 10 };
 
     public static EtcdMix Draw(IDecisions choose, OperatorSettings? theOperator = null) => new()
     {

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Reports;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
