@@ -100,7 +100,7 @@ public sealed class ReplicatedClient<T>
     /// </summary>
     /// <param name="query">One call of a query of a class with a version. Its arguments are evaluated once.</param>
     /// <param name="cancellationToken">Ends the wait.</param>
-    /// <exception cref="ClerkUnavailableException">No server has answered within the Clerk's time-out.</exception>
+    /// <exception cref="ClerkUnavailableException">No server has answered within the Clerk's timeout.</exception>
     public async IAsyncEnumerable<TResult> WatchAsync<TResult>(
         Expression<Func<T, TResult>> query, [EnumeratorCancellation] CancellationToken cancellationToken = default)
     {

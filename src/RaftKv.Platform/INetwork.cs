@@ -19,7 +19,7 @@ public interface INetwork
 /// <param name="Problem">The reason for the failure, as text for the user.</param>
 public readonly record struct ConnectResult(IConnection? Connection, string? Problem = null)
 {
-    /// <summary>Whether the host has answered that nothing listens at the address. A time-out is no refusal.</summary>
+    /// <summary>Whether the host has answered that nothing listens at the address. A timeout is no refusal.</summary>
     public bool IsRefused { get; init; }
 
     internal TlsFault TlsFault { get; init; }

@@ -9,7 +9,7 @@ namespace RaftKv.Platform;
 /// </param>
 /// <param name="Network">Connections to peers and clients.</param>
 /// <param name="Disk">The node's own directory.</param>
-/// <param name="Entropy">Random numbers for election time-outs, client ids and pauses.</param>
+/// <param name="Entropy">Random numbers for election timeouts, client ids and pauses.</param>
 /// <param name="Logging">Creates the loggers.</param>
 public sealed record NodePlatform(
     NodeLoop Loop,

@@ -113,7 +113,7 @@ public sealed class ProgramTest
     /// <param name="name">The name in reports, such as "no order is lost".</param>
     /// <param name="condition">
     /// Static code, like the client's. It runs again and again in the client's process, so it can read the
-    /// client's static fields and ask the nodes. After a network error or a time-out it runs again. Any other exception
+    /// client's static fields and ask the nodes. After a network error or a timeout it runs again. Any other exception
     /// fails the seed.
     /// </param>
     /// <exception cref="ArgumentException">The name is taken, or the condition uses variables of the test.</exception>

@@ -75,7 +75,7 @@ public sealed class TestStore : IAsyncDisposable
     }
 
     /// <summary>
-    /// Makes the store unreachable for one of its Clerks. Its calls retry until their time-out, so await them with
+    /// Makes the store unreachable for one of its Clerks. Its calls retry until their timeout, so await them with
     /// <c>AdvanceUntilAsync</c>. Only the revocation of a lease fails at once, so that disposing a lock needs no time.
     /// </summary>
     /// <exception cref="ArgumentException">The Clerk is not one of this store.</exception>
@@ -87,7 +87,7 @@ public sealed class TestStore : IAsyncDisposable
 
     /// <summary>
     /// Applies a Clerk's next write of keys, but disconnects the Clerk before the answer. Unless you reconnect it
-    /// within its time-out, the write throws <see cref="ClerkOutcomeUnknownException"/>.
+    /// within its timeout, the write throws <see cref="ClerkOutcomeUnknownException"/>.
     /// </summary>
     /// <exception cref="ArgumentException">The Clerk is not one of this store.</exception>
     public void LoseNextAnswer(Clerk clerk) => Change(clerk, channel => channel.LosesNextAnswer = true);
@@ -105,7 +105,7 @@ public sealed class TestStore : IAsyncDisposable
 
     /// <summary>
     /// Lets time pass until a task ends, and throws the task's exception if it has one. Use it for code that waits for
-    /// a time-out, a retry or a timer. Time stops between the calls of that code, so it may make several.
+    /// a timeout, a retry or a timer. Time stops between the calls of that code, so it may make several.
     /// </summary>
     /// <param name="task">The task. It has begun.</param>
     /// <param name="limit">The most time that passes. Default 10 minutes.</param>

@@ -9,7 +9,7 @@ public sealed record NetworkOptions
     /// <summary>The initial conditions of every link.</summary>
     public LinkConditions Conditions { get; init; } = new();
 
-    /// <summary>The time-out for connecting to a silent peer.</summary>
+    /// <summary>The timeout for connecting to a silent peer.</summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(2);
 
     /// <summary>The minimum time until a sender gives up a connection that has lost bytes.</summary>

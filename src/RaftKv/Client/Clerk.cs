@@ -83,7 +83,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     /// <summary>The loop and the network, for calls to other services of the same nodes.</summary>
     internal NodePlatform Platform => _platform;
 
-    /// <summary>The clock for time-outs and pauses.</summary>
+    /// <summary>The clock for timeouts and pauses.</summary>
     internal TimeProvider Time => _platform.Time;
 
     /// <summary>The loop on which the Clerk runs.</summary>

@@ -33,7 +33,7 @@ public sealed class ClerkUnavailableException(string message) : ClerkException(m
 public sealed class ClerkRefusedException(string message) : ClerkException(message, null);
 
 /// <summary>
-/// The write was sent, but no response arrived before the time-out, the cancellation or the disposal of the Clerk. It
+/// The write was sent, but no response arrived before the timeout, the cancellation or the disposal of the Clerk. It
 /// may have been applied, may still be applied, or may be lost. It is never applied twice.
 /// </summary>
 public sealed class ClerkOutcomeUnknownException(string message, Exception? inner) : ClerkException(message, inner);

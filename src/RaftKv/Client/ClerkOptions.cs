@@ -62,10 +62,10 @@ public sealed record ClerkOptions
     public TimeSpan AttemptTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// The time-out of an operation with all its attempts. Default 30 s. With <see cref="Timeout.InfiniteTimeSpan"/>,
+    /// The timeout of an operation with all its attempts. Default 30 s. With <see cref="Timeout.InfiniteTimeSpan"/>,
     /// only the CancellationToken ends it.
     /// </summary>
-    /// <remarks>Any finite time-out or wait of a Clerk counts as 120 days if it is longer.</remarks>
+    /// <remarks>Any finite timeout or wait of a Clerk counts as 120 days if it is longer.</remarks>
     public TimeSpan OperationTimeout { get; init; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The first pause after all servers have failed. It doubles each time. Default 10 ms.</summary>
@@ -89,7 +89,7 @@ public sealed record ClerkOptions
     /// <summary>The files for TLS. <see langword="null"/>, the default: nothing is encrypted.</summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>The clock for time-outs and pauses. Default: the platform's.</summary>
+    /// <summary>The clock for timeouts and pauses. Default: the platform's.</summary>
     public TimeProvider? Time { get; init; }
 
     /// <summary>Observes all operations, for example to record a history.</summary>

@@ -93,7 +93,7 @@ public interface IClerk
         TimeSpan time, long id = 0, CancellationToken cancellationToken = default);
 
     /// <summary>Creates a lease, and renews it until it is disposed or lost.</summary>
-    /// <param name="time">The time to live. Choose several election time-outs, to survive a change of leader.</param>
+    /// <param name="time">The time to live. Choose several election timeouts, to survive a change of leader.</param>
     /// <param name="cancellationToken">Ends the call, but not the lease.</param>
     ValueTask<ClerkLease> HoldLeaseAsync(TimeSpan time, CancellationToken cancellationToken = default);
 
@@ -147,7 +147,7 @@ public interface IClerk
     /// <param name="name">The name. The keys of the lock begin with it and a slash.</param>
     /// <param name="time">
     /// After this time without an answer from a server, others get the lock. Default 10 s. Choose several election
-    /// time-outs, so that the lock survives a change of leader.
+    /// timeouts, so that the lock survives a change of leader.
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     ValueTask<ClerkLock> LockAsync(

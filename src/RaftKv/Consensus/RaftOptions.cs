@@ -13,7 +13,7 @@ public sealed record RaftOptions
     public required NodeId Id { get; init; }
 
     /// <summary>
-    /// The shortest election time-out T. Each time-out is random in [T, 2T) (paper §5.2, §9.3). At most a day.
+    /// The shortest election timeout T. Each timeout is random in [T, 2T) (paper §5.2, §9.3). At most a day.
     /// </summary>
     public TimeSpan ElectionTimeout { get; init; } = TimeSpan.FromMilliseconds(300);
 

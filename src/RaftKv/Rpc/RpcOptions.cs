@@ -12,8 +12,8 @@ public sealed record RpcOptions
     public int MaxBodyBytes { get; init; } = Frame.DefaultMaxBodyBytes;
 
     /// <summary>
-    /// The first time-out for opening a connection, and then for its handshake. Both grow while they are too short.
-    /// Between servers, they begin at an election time-out if that is less.
+    /// The first timeout for opening a connection, and then for its handshake. Both grow while they are too short.
+    /// Between servers, they begin at an election timeout if that is less.
     /// </summary>
     public TimeSpan ConnectTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
@@ -39,8 +39,8 @@ public sealed record RpcOptions
     public int MaxConnections { get; init; } = 1024;
 
     /// <summary>
-    /// The time-out for a dialler that does not identify itself, for a message that stops half way and for replies that
-    /// the peer does not read. Because the server checks once per time-out, the last two may take up to twice as long.
+    /// The timeout for a dialler that does not identify itself, for a message that stops half way and for replies that
+    /// the peer does not read. Because the server checks once per timeout, the last two may take up to twice as long.
     /// A slow peer is accepted if it transfers 64 KiB in this time.
     /// </summary>
     public TimeSpan StallTimeout { get; init; } = TimeSpan.FromSeconds(10);

@@ -262,8 +262,8 @@ public sealed class KvServer : IDisposable
     }
 
     /// <summary>
-    /// Stops in order. A leader transfers leadership first, so that clients need not wait for an election time-out.
-    /// Callers that wait still get their responses. This takes at most one or two election time-outs;
+    /// Stops in order. A leader transfers leadership first, so that clients need not wait for an election timeout.
+    /// Callers that wait still get their responses. This takes at most one or two election timeouts;
     /// <see cref="Dispose"/> ends it early.
     /// </summary>
     public async Task StopAsync()
