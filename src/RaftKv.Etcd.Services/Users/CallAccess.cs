@@ -84,8 +84,23 @@ internal sealed class CallAccess(Store store, UserRules rules)
     /// </summary>
     private Access? AccessOfWaiting(Call call)
     {
+        // A member that lags may take a valid token before it knows that authentication is on.
+        if (call.TokenCheckedAt == 0 && !string.IsNullOrEmpty(call.Token) && TryLogIn(call) is { } access)
+            return access;
         var certified = store.Limits.CertificatesLogIn ? call.CertificateName : null;
         var hasLogin = call.TokenCheckedAt >= rules.SecretVersion;
         return rules.AccessOf(hasLogin ? call.User : certified);
+    }
+
+    private static Access? TryLogIn(Call call)
+    {
+        try
+        {
+            return call.Access;
+        }
+        catch (EtcdException)
+        {
+            return null;
+        }
     }
 }

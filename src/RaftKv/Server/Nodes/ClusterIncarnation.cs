@@ -168,10 +168,27 @@ internal sealed partial class ClusterIncarnation
             return IncarnationVerdict.Refuse;
         // A sender of this incarnation may still have a proposal that has lost. It can follow, but it can never lead.
         if (sender.Incarnation != Id)
+        {
+            if (group == GroupId.First && message.Kind == MessageKind.RequestVote)
+                KeepUpWithTerm(message);
             return IsReply(message) ? IncarnationVerdict.Pass : IncarnationVerdict.Drop;
+        }
+
         // After a crash, the file or the first group's log must say to which incarnation the new data belongs.
         var couldForget = _isSaving && (group != GroupId.First || _proposals.Find().Incarnation != Id);
         return couldForget ? IncarnationVerdict.Drop : IncarnationVerdict.Pass;
+    }
+
+    /// <summary>
+    /// Tells the core only the term of a candidate that can never lead, as its replies do. Without pre-votes, that term
+    /// may grow faster than this node asks, and this node would never get the vote that it needs.
+    /// </summary>
+    private void KeepUpWithTerm(in Message request)
+    {
+        if (_raft.Leader != NodeId.None || request.Term <= _raft.Term)
+            return;
+        var refusal = new Message(request.From, request.To, request.Term, Message.NoNumber, new PreVoteReply(false));
+        _replica.Enqueue(Input.Received(refusal));
     }
 
     /// <summary>
