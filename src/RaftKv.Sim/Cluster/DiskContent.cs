@@ -58,7 +58,9 @@ internal sealed record DiskContent(RecoveredState Log, ulong SnapshotHash)
     {
         var options = server.Node.Options;
         var owner = new StorageIdentity(options.ClusterId, options.Id);
-        using var storage = await NodeStorage.OpenAsync(disk, options.Storage, owner, isNew: false);
+        // The running node must not log what only this copy has lost.
+        var silent = options.Storage with { TailCut = null };
+        using var storage = await NodeStorage.OpenAsync(disk, silent, owner, isNew: false);
         var stored = options.StoredAs(server.Group, server.Replica.Raft.Id);
         var (persister, log) = await storage.OpenGroupAsync(stored, FirstStart.Refused);
         if (restore is not null && log.Snapshot != SnapshotId.None)

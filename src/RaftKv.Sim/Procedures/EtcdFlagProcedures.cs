@@ -165,12 +165,13 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
     private void StartAlone(Machine node)
     {
         site.Say($"stops the others for a while, so that nobody answers {node.Address}");
-        site.InAnyOrder(Nodes, each => each.Stop());
+        var all = site.Cluster.AllNodes;
+        site.InAnyOrder(all, each => each.Stop());
         Start(node, _flags[node]);
         site.World.Sleep(BlankServer.TimeToListen(node.Options) * 3);
         Promise.LostData.Require(!NewStorage.HasData(node.Files.Names), $"{node.Address} founds without a majority");
         node.Stop();
-        site.InAnyOrder(Nodes.Where(each => each != node), other => Start(other, _flags[other]));
+        site.InAnyOrder(all.Where(each => each != node), other => Start(other, _flags[other]));
     }
 
     private void Add(Machine machine)

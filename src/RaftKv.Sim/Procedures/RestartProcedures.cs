@@ -45,7 +45,9 @@ internal sealed class RestartProcedures(Site site)
         {
             site.Say($"upgrades {node.Address} from protocol {node.Protocol}");
             site.Settle();
-            var (isFounder, hasShards) = (KnownCluster.IsVoter(node), KnownCluster.ServersOf(node).Count() > 1);
+            // A founder keeps the controller's log when it is demoted.
+            var isFounder = node.Server?.Replica.Raft.Configuration.Find(node.Member.Id) is not null;
+            var hasShards = KnownCluster.ServersOf(node).Count() > 1;
             Shutdown(node);
             Site.Upgrade(node);
             // Earlier releases have not stored the number of shards.

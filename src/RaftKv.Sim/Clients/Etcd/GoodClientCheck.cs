@@ -49,6 +49,8 @@ internal sealed class GoodClientCheck(EtcdClient client, EtcdClient slowClient, 
             await client.EndAsync(Open(client, KeyRequests.Put($"good{puts}", ballast)), Patience);
         await CallAsync(Get);
         await RenewAsync();
+        // A leader without a quota may have taken more ballast than this one allows.
+        await CallAsync(SpaceOperations.BallastDeletion);
         var deletion = await CallAsync(new DeleteRangeRequest { Key = _key, RangeEnd = ByteString.CopyFromUtf8("h") });
         var compaction = new CompactionRequest { Revision = deletion.Response?.Header.Revision ?? 0 };
         await CallAsync(compaction, allowed: EtcdError.Compacted);

@@ -16,6 +16,9 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
 
     private readonly Notes _notes = client.Notes;
 
+    public static DeleteRangeRequest BallastDeletion =>
+        new() { Key = ByteString.CopyFromUtf8("b"), RangeEnd = ByteString.CopyFromUtf8("c") };
+
     /// <summary>Runs a random operation while there are faults.</summary>
     public static async Task RunAsync(Operation operation)
     {
@@ -39,8 +42,7 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
     public async Task RecoverAsync()
     {
         await DisarmAsync(AlarmType.Corrupt);
-        var deletion = await call(
-            new DeleteRangeRequest { Key = ByteString.CopyFromUtf8("b"), RangeEnd = ByteString.CopyFromUtf8("c") });
+        var deletion = await call(BallastDeletion);
         var revision = deletion.Response?.Header.Revision ?? 0;
         for (var waits = 0; waits < Timeouts && _notes.Witness.Revision < revision; waits++)
             await client.WaitAsync(client.ElectionTimeout / 8);
