@@ -11,7 +11,7 @@ internal static class MessagesInFlight
 
         // Some failures are found only when the run has ended.
         var deliveredLater = world.Trace.CutLines.Where(line => line.Kind == TraceKind.Deliver);
-        var packets = world.Network.Undelivered.Select(packet => packet.Target.LineOf(packet));
+        var packets = world.Network.Undelivered.Select(packet => LineOf(packet, world.Network));
         var datagrams = world.Scheduler.PendingDatagrams.Select(pending => pending.Datagram.Line);
         return
         [
@@ -20,5 +20,12 @@ internal static class MessagesInFlight
                 .Select(line => line with { TimeTicks = line.SentTicks })
                 .OrderBy(line => line.TimeTicks),
         ];
+    }
+
+    private static TraceLine LineOf(Packet packet, NetworkFabric network)
+    {
+        var (from, to) = packet.Target.Route;
+        var text = $"from {from}, {packet} {network.Describe(packet.Bytes)}";
+        return new(packet.SentTicks, to, TraceKind.Deliver, text) { SentTicks = packet.SentTicks };
     }
 }

@@ -27,7 +27,7 @@ internal sealed class Packet : SimEvent
     public int BufferedBytes { get; private set; }
 
     /// <summary>The sending and the receiving host, as text.</summary>
-    public string Route => Target.Route;
+    public string Route => $"{Target.Route.From} -> {Target.Route.To}";
 
     /// <summary>The time when it was sent.</summary>
     public long SentTicks { get; set; }

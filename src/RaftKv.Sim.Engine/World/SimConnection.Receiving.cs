@@ -60,13 +60,6 @@ internal sealed partial class SimConnection
             _peer.AwaitSilence();
     }
 
-    /// <summary>The line that a packet's delivery would have in the trace.</summary>
-    public TraceLine LineOf(Packet packet)
-    {
-        var text = $"from {_peer._owner}, {packet} {_fabric.Describe(packet.Bytes)}";
-        return new(Scheduler.NowTicks, _owner.Loop.Name, TraceKind.Deliver, text) { SentTicks = packet.SentTicks };
-    }
-
     /// <summary>Answers data for a socket that does not exist with a reset, as an operating system does.</summary>
     private void AnswerForNobody(Packet packet)
     {

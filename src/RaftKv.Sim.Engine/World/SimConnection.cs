@@ -44,7 +44,7 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     public string RemoteAddress { get; }
 
     /// <summary>The sending and the receiving host of arriving packets, as text.</summary>
-    public string Route => $"{_peer._owner} -> {_owner}";
+    public (string From, string To) Route => ($"{_peer._owner}", $"{_owner}");
 
     /// <summary>The host of this end.</summary>
     public int Host => _outgoing.From;

@@ -12,7 +12,7 @@ namespace RaftKv.Client;
 /// <remarks>
 /// Every operation can throw: <see cref="ArgumentException"/> for an invalid key or value,
 /// <see cref="KvRejectedException"/> for a command beyond the servers' limits, <see cref="ClerkUnavailableException"/>
-/// after a time-out, <see cref="ClerkRefusedException"/> if every server refused the client,
+/// after a timeout, <see cref="ClerkRefusedException"/> if every server refused the client,
 /// <see cref="OperationCanceledException"/> and <see cref="ObjectDisposedException"/>. After each of these, a write was
 /// not and will not be applied. If that is not certain, it throws <see cref="ClerkOutcomeUnknownException"/> instead.
 /// </remarks>

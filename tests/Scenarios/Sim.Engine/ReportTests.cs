@@ -138,7 +138,12 @@ public sealed class ReportTests : IDisposable
     [Fact]
     public void The_messages_in_flight_include_those_of_connections()
     {
-        var result = (Clusters.Small(1) with { Until = "append entr" }).Run(TextWriter.Null);
+        var calm = Clusters.ScheduleOf(1, Clusters.SmallSettings, drawn => drawn with
+        {
+            Faults = new() { Duration = drawn.Faults.Duration, TimeScale = drawn.ElectionTimeout },
+        });
+
+        var result = (calm with { Until = "append entr" }).Run(TextWriter.Null);
 
         // The first follower has got the leader's entry, and the second has not.
         var first = result.Trace.First(line => line.Text.Contains("append entr", StringComparison.Ordinal));

@@ -40,7 +40,8 @@ internal sealed class DoubtOperations(SimCluster cluster, SeedConfiguration conf
         var world = job.Client.World;
         var client = job.Client.Host.Index;
         var answers = world.Network.Link(leader.Host.Index, client);
-        var others = cluster.Hosts.Except([leader.Host]).Select(host => world.Network.Link(client, host.Index)).ToList();
+        var others = cluster.Hosts.Except([leader.Host])
+            .Select(host => world.Network.Link(client, host.Index)).ToList();
         answers.IsUp = false;
         others.ForEach(link => link.Refuses = true);
         world.After(job.Draw.Time(0, 4), () => others.ForEach(link => link.Refuses = false));

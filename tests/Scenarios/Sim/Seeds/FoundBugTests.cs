@@ -1,8 +1,9 @@
+using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim;
 
 /// <summary>Schedules that reach situations which are too rare for the seeds of the tests.</summary>
 public sealed class FoundBugTests
