@@ -126,6 +126,9 @@ internal sealed class Machine
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;
 
+    /// <summary>Whether the node is in <see cref="StopInOrder"/>.</summary>
+    public bool IsStopping => _service is null && Node is not null;
+
     public ShardHost? Shards => Node?.Shards;
 
     public Member Member => new(new NodeId(Id), Address, MemberRole.Voter);

@@ -55,7 +55,12 @@ public sealed class FaultMixTests
             each => each.ClusterFaults is { SlowLeaderAfter.Ticks: > 0, HasLearner: true },
             each => each is { Operations.HasCrowdedClerks: true, Faults.IsCalm: false },
             each => each is { Etcd.ProbesBarrier: true, Workload.ReadProbeEvery.Ticks: > 0 },
-            each => each.Operator is { WorksInUnrest: true },
+            each => each.Operator is { IsUntidy: true },
+            each => each.ClusterFaults.FileChangesPerCrash > 0,
+            each => each.ClusterFaults.LateSnapshotEvery > default(TimeSpan),
+            each => each.ClusterFaults.AbsenceEvery > default(TimeSpan),
+            each => each.ClusterFaults.RepairsBareMajority,
+            each => each.Operations is { LosesAnswers: true },
             each => each.Operations is { UnreadableKeys: not 0 },
             each => each.Etcd is { HasPermissionGaps: true, Mix.Users: > 0 },
         ];

@@ -83,8 +83,8 @@ internal static class Differences
             "waits for a flush, so the next leader knows of it. Renewals that reach a member together share one "
             + "entry of the Raft log"),
         new("leases after an election", "begin their TTL again",
-            "are extended by the time without a leader, and by at most a tenth of their TTL or a second, whichever "
-            + "is more"),
+            "are extended by the time without a leader, and by at most an election timeout plus a tenth of their TTL "
+            + "or a second, whichever is more"),
         new("`member add`", "one learner; refused in an unhealthy cluster",
             "any number of learners. A new member never counts before it has caught up, so adding one is always "
             + "safe"),

@@ -108,7 +108,8 @@ internal sealed class EtcdMembers
             {
                 exchange.ServedUntilTicks = _run.World.Now.Ticks;
                 var isRemoved = _cluster.Current.Groups[0].Members?.Find(raft.Id) is null;
-                exchange.WasMemberLeaving = port.IsStopping || isRemoved;
+                var isStopping = port.IsStopping || _cluster.Machines[exchange.Member].IsStopping;
+                exchange.WasMemberLeaving = isStopping || isRemoved;
                 if (port.Server.Node.Rpc.RefusalCounts[RefusalCause.SlowRead] > 0)
                     _cluster.Situations.Reach(Situation.ReadTooSlow);
             },
