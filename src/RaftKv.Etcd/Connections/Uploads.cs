@@ -25,6 +25,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
     private readonly WaitingLine _toArrive = new(time, TimeoutsOfWaiter * stallTimeout);
     private readonly WaitingLine _toDecode = new(time, TimeoutsOfWaiter * stallTimeout);
     private MemoryHold? _borrower;
+    private MemoryHold? _overtaker;
     private Upload? _beyondLimit;
     private long _bytes;
     private long _searchedAt;
@@ -99,10 +100,14 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
 
     /// <summary>Waits until a call with a complete request has so much memory.</summary>
     /// <returns>False if it must be refused.</returns>
-    public Task<bool> WaitToDecodeAsync(
-        Upload upload, MemoryHold call, long bytes, CancellationToken cancellationToken) => WaitAsync(
-        _toDecode, () => call.TryResize(bytes) || TryBorrow(upload, call, bytes),
-        () => bytes <= Math.Min(LargeShare, FreeBytesLater + upload.Bytes), cancellationToken);
+    public Task<bool> WaitToDecodeAsync(Upload upload, MemoryHold call, long bytes, CancellationToken cancellationToken)
+    {
+        if (TryOvertake(upload, call, bytes))
+            return Task.FromResult(true);
+        return WaitAsync(
+            _toDecode, () => call.TryResize(bytes) || TryBorrow(upload, call, bytes),
+            () => bytes <= Math.Min(LargeShare, FreeBytesLater + upload.Bytes), cancellationToken);
+    }
 
     /// <summary>Ends the uploads whose clients have stopped. Call this when another call lacks memory.</summary>
     public void EndStalled()
@@ -133,17 +138,45 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
         }
     }
 
-    /// <summary>Only the first waiter calls this. The last borrower has shrunk when its call has ended.</summary>
+    /// <summary>A borrower has shrunk when its call has ended.</summary>
+    private static bool IsBorrowing(MemoryHold? call) => call is { Bytes: > MemoryAccount.SmallBytes };
+
+    /// <summary>Only the first waiter calls this.</summary>
     private bool TryBorrow(Upload upload, MemoryHold call, long bytes)
+    {
+        lock (_gate)
+        {
+            if (IsBorrowing(_borrower) || !TryLend(upload, call, bytes))
+                return false;
+            _borrower = call;
+            return true;
+        }
+    }
+
+    /// <summary>
+    /// A borrower keeps its turn while its answer waits for slow readers, however few bytes it has. So one request
+    /// that is much longer may use the bytes that it leaves. The waiters lose no turn by that.
+    /// </summary>
+    private bool TryOvertake(Upload upload, MemoryHold call, long bytes)
+    {
+        lock (_gate)
+        {
+            var isMuchLonger = IsBorrowing(_borrower) && bytes > 2 * _borrower!.Bytes;
+            if (!isMuchLonger || IsBorrowing(_overtaker) || !TryLend(upload, call, bytes))
+                return false;
+            _overtaker = call;
+            return true;
+        }
+    }
+
+    private bool TryLend(Upload upload, MemoryHold call, long bytes)
     {
         // The bytes that have arrived are one of the copies, so they pass from the upload to the call.
         var freeBytes = Math.Min(FreeBytesForOne + upload.Bytes, LargeShare - memory.BytesOf(MemoryUse.Requests));
-        if (_borrower is { Bytes: > MemoryAccount.SmallBytes } || bytes - call.Bytes > freeBytes)
+        if (bytes - call.Bytes > freeBytes)
             return false;
-        _borrower = call;
         call.Resize(bytes);
-        lock (_gate)
-            Resize(upload, 0);
+        Resize(upload, 0);
         return true;
     }
 

@@ -62,6 +62,25 @@ public sealed class AdmissionProperties
         }
     });
 
+    [Fact]
+    public void One_long_put_passes_short_requests_that_wait_behind_unread_answers() => Rig.Run(async rig =>
+    {
+        var time = rig.Platform.Time;
+        var memory = new MemoryAccount(200 << 20);
+        memory.Add(MemoryUse.Answers, memory.UnreservedBytes);
+        var uploads = new Uploads(memory, _stallTimeout, time);
+        var connection = new PortConnection(
+            new DefaultConnectionContext(), memory, new RefusalCounts(), uploads, _stallTimeout, time);
+
+        Task<bool>[] calls = [Decode(200_000), Decode(200_000), Decode(3_000_000), Decode(3_000_000)];
+        var admitted = await Task.WhenAll(calls);
+
+        Assert.Equal([true, false, true, false], admitted);
+
+        Task<bool> Decode(long bytes) => uploads.WaitToDecodeAsync(
+            uploads.Add(connection), new MemoryHold(memory, MemoryUse.Requests), bytes, CancellationToken.None);
+    });
+
     [Property(MaxTest = 100, EndSize = 60)]
     public void Each_request_gets_a_stream_and_all_streams_expire(Request[] requests) => Rig.Run(async rig =>
     {
