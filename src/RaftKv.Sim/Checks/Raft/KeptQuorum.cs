@@ -22,9 +22,10 @@ internal sealed class KeptQuorum
         var changed = old.Except(electorate.New).Concat(electorate.New.Except(old));
         if (_forced.IsSupersetOf(changed) || electorate.IsQuorum(Answers))
             return;
-        var silent = members.Voters.Where(voter => !Answers(voter));
+        var voters = string.Join(", ", electorate.New);
+        var silent = string.Join(", ", members.Voters.Where(voter => !Answers(voter)));
         throw new InvariantViolationException(
-            Property, $"{leader.Id} begins the change to {members}, but cannot count on {string.Join(", ", silent)}");
+            Property, $"{leader.Id} begins a change to the voters {voters}, but cannot count on {silent}");
 
         bool Answers(NodeId voter) => voter == leader.Id || leader.Followers.Any(follower => follower.Id == voter
             && follower is { Round: > 0, IsBlank: false }
