@@ -4,7 +4,7 @@ using RaftKv.Scheduling;
 namespace RaftKv.Etcd.Connections;
 
 /// <summary>
-/// Admits the long requests of a member in two steps, each in the order of arrival. A request first gets room for its
+/// Admits the long requests of a member in two steps, each with a line of waiters. A request first gets room for its
 /// bytes, and then, when it is complete, room to be decoded. The steps have separate limits, so slow uploads never keep
 /// a complete request from running. Any thread may use this class.
 /// </summary>
@@ -33,7 +33,7 @@ internal sealed class Uploads(MemoryAccount memory, TimeSpan stallTimeout, TimeP
     /// <summary>Whether complete requests wait for room, which no other long one may then take.</summary>
     public bool AreWaitingToDecode => !_toDecode.IsEmpty;
 
-    /// <summary>One long request at a time may use the memory of small work, so unread answers stop no put.</summary>
+    /// <summary>Up to two long requests may borrow the memory of small work, so unread answers stop no put.</summary>
     private long FreeBytesForOne => memory.FreeBytesForWork(isSmall: !memory.IsHeapFull);
 
     /// <summary>The memory that is free when the calls in progress have ended.</summary>
