@@ -27,6 +27,12 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
     private const int UnsentBytes = 128 * 1024;
 
     /// <summary>
+    /// A flush completes, and its response leaves the account, while Kestrel may still hold so much of it. By default
+    /// that is 64 KiB, which is more than the account has for a whole connection.
+    /// </summary>
+    private const int WriteBehindBytes = 16 * 1024;
+
+    /// <summary>
     /// Kestrel reads so much of a request before its call can count or refuse it. By default that is a megabyte, with
     /// which a burst on a few hundred connections would fill a small heap.
     /// </summary>
@@ -34,7 +40,9 @@ internal sealed class AdmittingTransport(Action<ConnectionContext> admit, UnixFi
         (int)Math.Clamp(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2048, 64 * 1024, 768 * 1024);
 
     private readonly SocketTransportFactory _sockets = new(
-        Options.Create(new SocketTransportOptions { MaxReadBufferSize = ReadAheadBytes }), NullLoggerFactory.Instance);
+        Options.Create(
+            new SocketTransportOptions { MaxReadBufferSize = ReadAheadBytes, MaxWriteBufferSize = WriteBehindBytes }),
+        NullLoggerFactory.Instance);
 
     /// <inheritdoc/>
     public async ValueTask<IConnectionListener> BindAsync(
