@@ -19,6 +19,7 @@ internal sealed class Minimizer
 
     private readonly EscapeDetector? _escapes;
     private readonly Func<SeedResult, bool> _isFailure;
+    private readonly UInt128 _originalHash;
     private Func<bool>? _mustStop;
 
     private Minimizer(
@@ -26,6 +27,7 @@ internal sealed class Minimizer
     {
         (Failure, _isFailure, _escapes) = (failure, isFailure, escapes);
         (Original, Smallest) = (schedule, schedule with { Plan = failure.Incidents });
+        _originalHash = failure.TraceHash;
     }
 
     /// <summary>The schedule before it was made smaller.</summary>
@@ -36,6 +38,9 @@ internal sealed class Minimizer
 
     /// <summary>The result of <see cref="Smallest"/>.</summary>
     public SeedResult Failure { get; private set; }
+
+    /// <summary>Whether <see cref="Smallest"/> takes another course than <see cref="Original"/>.</summary>
+    public bool HasReduced => Failure.TraceHash != _originalHash;
 
     /// <summary>The number of runs so far.</summary>
     public int Runs { get; private set; } = 1;

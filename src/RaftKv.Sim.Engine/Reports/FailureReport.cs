@@ -53,7 +53,8 @@ internal static class FailureReport
         var path = Path.ChangeExtension(page, ".json");
         var file = ScheduleFile.Of(minimizer.Smallest, finder.Failure, finder.Failure.Trace);
         file.Write(path);
-        var timeline = Timeline.Of(failure, minimizer.Smallest.Plan) with { Title = minimizer.Smallest.Title };
+        var title = minimizer.Smallest.Title + (minimizer.HasReduced ? ", reduced to a smaller run" : "");
+        var timeline = Timeline.Of(failure, minimizer.Smallest.Plan) with { Title = title };
         Timeline.Section[] known =
         [
             .. Demand(failure),

@@ -133,6 +133,7 @@ public sealed class TimelineTests
                 minimizer, CauseFinder.Of(minimizer.Smallest, HasLeader)!, page, new ReportTime(TimeSpan.FromDays(1)));
 
             Assert.Contains("What it takes", File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.Contains("<h1>Seed 3, reduced to a smaller run", File.ReadAllText(page), StringComparison.Ordinal);
             // Every future elects a leader.
             Assert.Contains(CauseText.NoDecidingEvent, File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Contains("<svg id='curve'", File.ReadAllText(page), StringComparison.Ordinal);
@@ -161,6 +162,7 @@ public sealed class TimelineTests
             Assert.True(FailureReport.Write(failing, page, timeLimit: TimeSpan.Zero));
 
             Assert.Contains("may not need all of them", File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.DoesNotContain("reduced to a smaller run", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Contains("continue the reduction", File.ReadAllText(page), StringComparison.Ordinal);
         }
         finally
