@@ -57,6 +57,32 @@ public sealed class WaitingCallTests
         Assert.Empty(cluster.Follower.Watches.All);
     });
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_member_that_learns_late_of_authentication_judges_a_watch_by_its_token(bool isValid) =>
+        Run(async (rig, cluster, member) =>
+        {
+            var leader = cluster.EtcdOf(cluster.Leader);
+            var hold = ApplyHold.On(cluster.Follower.Replica);
+            await leader.AskAsync<AuthUserAddResponse>(new AuthUserAddRequest { Name = "root", Password = "secret" });
+            var grant = new AuthUserGrantRoleRequest { User = "root", Role = "root" };
+            await leader.AskAsync<AuthUserGrantRoleResponse>(grant);
+            await leader.AskAsync<AuthEnableResponse>(new AuthEnableRequest());
+            var login = new AuthenticateRequest { Name = "root", Password = "secret" };
+            var token = (await leader.AskAsync<AuthenticateResponse>(login)).Token;
+            var stream = new LabCall(member, _watch, new("", Token: isValid ? token : "invented"));
+            await rig.UntilAsync(() => stream.Responses.Count == 1, Rig.Moment);
+
+            hold.Dispose();
+            Assert.Null(await new LabCall(leader, new PutRequest { Key = _key }, new("", Token: token)).End);
+            await rig.SleepAsync(LabCluster.ElectionTimeout);
+
+            var last = Assert.IsType<WatchResponse>(stream.Responses[^1]);
+            Assert.Equal(isValid ? 1 : 0, last.Events.Count);
+            Assert.Equal(!isValid, last.Canceled);
+        });
+
     [Fact]
     public void As_in_etcd_calls_that_require_a_leader_end_after_three_time_outs() => Run(async (rig, cluster, api) =>
     {

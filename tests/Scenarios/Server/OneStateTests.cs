@@ -49,6 +49,19 @@ public sealed class OneStateTests
         kind);
 
     [Fact]
+    public void A_watch_of_the_future_holds_up_no_report_of_progress_after_a_snapshot() => Run(async lab =>
+    {
+        await lab.BeginAsync(Watch(_all, from: 1_000_000));
+        (await lab.BeginInstallAsync()).Dispose();
+        await lab.Rig.SleepAsync(TimeSpan.FromSeconds(1));
+
+        var other = await lab.BeginAsync(new WatchRequest { ProgressRequest = new() });
+
+        var progress = Assert.IsType<WatchResponse>(Assert.Single(other.Responses));
+        Assert.Equal(lab.Leader.StateMachine.Revision, progress.Header.Revision);
+    });
+
+    [Fact]
     public void Reads_and_watches_wait_for_the_new_state_and_the_status_shows_the_old_one() => Run(async lab =>
     {
         var watch = await lab.BeginAsync(Watch(_all));
