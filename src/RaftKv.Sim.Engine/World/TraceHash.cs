@@ -9,7 +9,7 @@ internal sealed class TraceHash
     private const int RecordBytes = 4 * sizeof(long);
 
     private readonly XxHash128 _hash = new();
-    private readonly byte[] _buffer = new byte[1024 * RecordBytes];
+    private readonly byte[] _buffer = new byte[256 * RecordBytes];
     private int _used;
 
     /// <summary>The hash of all values added so far.</summary>

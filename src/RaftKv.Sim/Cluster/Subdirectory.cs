@@ -17,12 +17,17 @@ internal sealed class Subdirectory(IDisk disk, string directory, Func<Task> befo
     public static string PrefixOf(string directory) => directory == Root ? "" : directory + Separator;
 
     /// <summary>The names in the directory with a prefix, from the names on the whole disk.</summary>
-    public static string[] NamesIn(string prefix, IEnumerable<string> names) =>
-    [
-        .. names.Where(name => name.StartsWith(prefix, StringComparison.Ordinal))
-            .Select(name => name[prefix.Length..])
-            .Where(name => !name.Contains(Separator, StringComparison.Ordinal)),
-    ];
+    public static List<string> NamesIn(string prefix, IEnumerable<string> names)
+    {
+        List<string> inside = [];
+        foreach (var name in names)
+        {
+            if (name.StartsWith(prefix, StringComparison.Ordinal) && !name.AsSpan(prefix.Length).Contains(Separator))
+                inside.Add(name[prefix.Length..]);
+        }
+
+        return inside;
+    }
 
     public async ValueTask<IReadOnlyList<string>> ListAsync() => NamesIn(_prefix, await disk.ListAsync());
 

@@ -24,7 +24,8 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <exception cref="ArgumentException">An id is not positive or occurs twice.</exception>
     public Configuration(IEnumerable<Member> members, NodeId highestId = default, ulong founding = 0)
     {
-        _members = [.. members.OrderBy(member => member.Id)];
+        _members = [.. members];
+        Array.Sort(_members, static (left, right) => left.Id.CompareTo(right.Id));
         for (var i = 0; i < _members.Length; i++)
         {
             if (_members[i].Id.Value <= 0 || (i > 0 && _members[i].Id == _members[i - 1].Id))

@@ -30,21 +30,15 @@ internal sealed class GuardedDisk(IDisk disk, Action<LostFileException> lost) : 
         lost(new LostFileException(name));
     }
 
-    public async ValueTask<IReadOnlyList<string>> ListAsync()
-    {
-        IReadOnlyList<string> names = [];
-        await RunAsync(async () => names = await disk.ListAsync());
-        return names;
-    }
+    public ValueTask<IReadOnlyList<string>> ListAsync() => RunAsync(disk.ListAsync);
 
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
-        IDiskFile? file = null;
-        await RunAsync(async () => file = await disk.OpenAsync(name));
+        var file = await RunAsync(() => disk.OpenAsync(name));
         // Opening a lost file creates an empty one, whose length must not count.
         if (!NewStorage.IsData(name) || !_files.ContainsKey(name))
-            _files[name] = file!;
-        return file!;
+            _files[name] = file;
+        return file;
     }
 
     public async ValueTask RenameAsync(string from, string to)
@@ -73,11 +67,30 @@ internal sealed class GuardedDisk(IDisk disk, Action<LostFileException> lost) : 
         }
         catch (IOException)
         {
-            // A snapshot or a new segment may meet a deleted directory before the next check does.
-            await CheckAsync();
-            ThrowIfLost();
+            await ThrowIfLostNowAsync();
             throw;
         }
+    }
+
+    private async ValueTask<T> RunAsync<T>(Func<ValueTask<T>> operation)
+    {
+        ThrowIfLost();
+        try
+        {
+            return await operation();
+        }
+        catch (IOException)
+        {
+            await ThrowIfLostNowAsync();
+            throw;
+        }
+    }
+
+    /// <summary>A snapshot or a new segment may meet a deleted directory before the next check does.</summary>
+    private async Task ThrowIfLostNowAsync()
+    {
+        await CheckAsync();
+        ThrowIfLost();
     }
 
     private void ThrowIfLost()

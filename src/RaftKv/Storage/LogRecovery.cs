@@ -76,7 +76,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity, StopFile
 
     private async Task<SegmentWriter> ReplayAsync(IReadOnlyList<long> sequences)
     {
-        using var segments = new SegmentBuffer();
+        var segments = new SegmentBuffer();
         foreach (var sequence in sequences)
         {
             var name = SegmentHeader.FileName(sequence);

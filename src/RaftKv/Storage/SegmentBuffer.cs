@@ -7,11 +7,10 @@ namespace RaftKv.Storage;
 /// Holds one segment after the other during recovery. The last one is mostly zeros. These are not copied, because the
 /// system provides memory only when it is written, and a node would keep that memory for long.
 /// </summary>
-internal sealed class SegmentBuffer : IDisposable
+internal sealed class SegmentBuffer
 {
     private const int ChunkBytes = 512 << 10;
 
-    private readonly byte[] _chunk = ArrayPool<byte>.Shared.Rent(ChunkBytes);
     private byte[] _bytes = [];
 
     /// <summary>The length of the segment without the zeros at its end.</summary>
@@ -28,9 +27,10 @@ internal sealed class SegmentBuffer : IDisposable
         Used = 0;
         if (length > _bytes.Length)
             _bytes = new byte[length];
+        using var rented = MemoryPool<byte>.Shared.Rent(Math.Min(ChunkBytes, length));
         for (var offset = 0; offset < length;)
         {
-            var chunk = _chunk.AsMemory(0, Math.Min(ChunkBytes, length - offset));
+            var chunk = rented.Memory[..Math.Min(ChunkBytes, length - offset)];
             if (await file.ReadAsync(offset, chunk) != chunk.Length)
                 throw new CorruptStorageException(name, 0, "the file ended early");
             if (chunk.Span.LastIndexOfAnyExcept((byte)0) + 1 is > 0 and var used)
@@ -44,7 +44,4 @@ internal sealed class SegmentBuffer : IDisposable
 
         return _bytes.AsMemory(0, length);
     }
-
-    /// <inheritdoc/>
-    public void Dispose() => ArrayPool<byte>.Shared.Return(_chunk);
 }

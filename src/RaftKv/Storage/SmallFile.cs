@@ -27,7 +27,7 @@ internal sealed class SmallFile(string name, byte[] magic, FormatVersions versio
         if (!(await disk.ListAsync()).Contains(name))
             return null;
         using var file = await disk.OpenAsync(name);
-        var bytes = new byte[MostBytes];
+        var bytes = new byte[Math.Min(file.Length, MostBytes)];
         var read = await file.ReadAsync(0, bytes);
         if (read < HeaderBytes + contentBytes || !bytes.AsSpan().StartsWith(magic))
             return null;
