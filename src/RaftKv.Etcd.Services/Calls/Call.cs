@@ -2,6 +2,7 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.ExceptionServices;
 using Google.Protobuf;
 using RaftKv.Etcd.Exit;
+using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.Rpc;
 
@@ -95,6 +96,9 @@ internal abstract class Call : IClientFlow
     /// <summary>Whether the call must fail when this member knows no leader.</summary>
     public abstract bool RequiresLeader { get; }
 
+    /// <summary>Whether a watch of this stream has begun in the past, as after a broken stream.</summary>
+    public bool IsResumed { get; set; }
+
     private ExitQueue Exit => _setup!.Exit;
 
     private Reservation Reservation => _reservation ??= new Reservation(Exit, this);
@@ -166,13 +170,16 @@ internal abstract class Call : IClientFlow
 
     /// <summary>Adds any number of responses for which the call has reserved, with their memory.</summary>
     /// <remarks>If they exceed what was granted, they count as a turn, and leave the shared room alone.</remarks>
-    public void Write(IReadOnlyList<IMessage> responses, long bytes, bool isOverdrawn)
+    public void Write(IReadOnlyList<WatchResponse> responses, long bytes, bool isOverdrawn)
     {
         if (isOverdrawn)
             Reservation.BeginTurn();
         Reservation.AddUnsent(bytes, mayRefuse: false);
         for (var i = 0; i < responses.Count; i++)
+        {
+            ShareValues(responses[i]);
             Add(responses[i]);
+        }
     }
 
     /// <summary>
@@ -283,6 +290,17 @@ internal abstract class Call : IClientFlow
     /// <summary>Offers to send the last responses together with the status, which saves a flush.</summary>
     /// <returns>True if the subclass does so. It disposes the reservation on the loop when they have left.</returns>
     protected virtual bool TrySendAfterEnd(Reservation reservation) => false;
+
+    private void ShareValues(WatchResponse response)
+    {
+        for (var i = 0; i < response.Events.Count; i++)
+        {
+            var change = response.Events[i];
+            Reservation.ShareValue(change.Kv.Value.Memory);
+            if (change.PrevKv is { } previous)
+                Reservation.ShareValue(previous.Value.Memory);
+        }
+    }
 
     private async ValueTask<bool> SendCountedAsync(ListResponse? list)
     {

@@ -5,10 +5,12 @@ namespace RaftKv.Etcd.Exit;
 /// a wait, but never all of them. A larger event waits for its turn in the other half, which takes any size. So slow
 /// watchers cannot take all the room, and fast ones cannot keep them from their turns.
 /// </summary>
-internal sealed class EventRoom(ExitMemory memory)
+internal sealed class EventRoom(ExitMemory memory, EtcdLimits limits)
 {
     private long _sharedBytes;
     private long _turnBytes;
+
+    public UnsentValues Values { get; } = new(limits);
 
     /// <summary>Whether the next turn may begin. Watches go on, one at a time, even in a node without memory.</summary>
     public bool HasTurn => _turnBytes == 0 || _turnBytes < Half;

@@ -44,7 +44,7 @@ internal sealed class ExitQueue : IDisposable
     {
         Use = use;
         Memory = memory;
-        Room = use == MemoryUse.Events ? new EventRoom(memory) : null;
+        Room = use == MemoryUse.Events ? new EventRoom(memory, limits) : null;
         SmallBytes = limits.SmallAnswerBytes;
         _platform = platform;
         _limit = memory.LimitOf(use);

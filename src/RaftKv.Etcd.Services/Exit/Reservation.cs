@@ -23,6 +23,7 @@ internal sealed class Reservation : IDisposable
     private bool _isInTurn;
     private int _progress;
     private long _sendingSince;
+    private List<ReadOnlyMemory<byte>>? _longValues;
 
     public Reservation(ExitQueue queue, Call call)
     {
@@ -44,7 +45,7 @@ internal sealed class Reservation : IDisposable
     /// <summary>Whether the call has been admitted, or has a response.</summary>
     public bool IsHeld => Node.List is not null;
 
-    /// <summary>The memory in the node's account.</summary>
+    /// <summary>The memory in the node's account, including the values that other streams send too.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>The part of <see cref="Bytes"/> that counts as a long answer: all of it, or none.</summary>
@@ -125,6 +126,18 @@ internal sealed class Reservation : IDisposable
         Update(isHeld: _unsent + _built > 0);
     }
 
+    /// <summary>Gives back the memory of a value in an unsent event, if another event has paid for it.</summary>
+    public void ShareValue(ReadOnlyMemory<byte> value)
+    {
+        var values = _queue.Room!.Values;
+        if (value.Length <= values.OwnBytes)
+            return;
+        (_longValues ??= []).Add(value);
+        var paidBytes = values.Add(value, _isInTurn);
+        Charge(-paidBytes, longBytes: 0);
+        _queue.OnChange(this, isHeld: true, wasUnknown: false, hasShrunk: paidBytes > 0);
+    }
+
     public void BeginSending()
     {
         _progress = Call.Progress;
@@ -145,6 +158,7 @@ internal sealed class Reservation : IDisposable
     public void EndSending()
     {
         NoteTaken();
+        LeaveValues();
         // A short flush proves no speed, because the socket's buffer takes it at once.
         IsSlow = _queue.IsLongAgo(_sendingSince) || (IsSlow && !_isInTurn);
         _hasSent = true;
@@ -156,6 +170,7 @@ internal sealed class Reservation : IDisposable
     public void Dispose()
     {
         NoteTaken();
+        LeaveValues();
         _estimate = _built = _unsent = 0;
         Update(isHeld: false);
     }
@@ -167,14 +182,29 @@ internal sealed class Reservation : IDisposable
         TookAt = null;
     }
 
+    /// <summary>Keeps the values counted that other streams still send.</summary>
+    private void LeaveValues()
+    {
+        if (_longValues is null)
+            return;
+        foreach (var value in _longValues)
+            Charge(_queue.Room!.Values.Remove(value, _isInTurn), longBytes: 0);
+        _longValues = null;
+    }
+
+    private void Charge(long bytes, long longBytes)
+    {
+        _queue.Room?.Add(bytes, _isInTurn);
+        _queue.Memory.Add(Use, bytes, longBytes);
+    }
+
     private void Update(bool isHeld, bool isUnknown = false)
     {
         var bytes = isHeld ? WithCopy(_estimate + _built + _unsent) : 0;
         var longBytes = _isLong ? bytes : 0;
         var weight = Use == MemoryUse.Answers || _isInTurn ? Math.Min(bytes, _queue.MostWeight) : 0;
-        _queue.Room?.Add(bytes - Bytes, _isInTurn);
+        Charge(bytes - Bytes, longBytes - LongBytes);
         _isInTurn &= isHeld;
-        _queue.Memory.Add(Use, bytes - Bytes, longBytes - LongBytes);
         Share.Weight += weight - Weight;
         var hasShrunk = bytes < Bytes;
         Bytes = bytes;

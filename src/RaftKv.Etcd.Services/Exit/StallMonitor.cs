@@ -81,16 +81,19 @@ internal sealed class StallMonitor : IDisposable
         foreach (var holder in _queue.Holders)
             holder.LookAtProgress(now);
         var hasNoTurn = _queue.Room is { HasTurn: false };
-        // A watch resumes without losing a change, so it gives way sooner if it holds up a fast one.
         var holdsUpFastWatch = hasNoTurn && _queue.Waiting.Any(share => !share.Waiters.Peek().Reservation.IsSlow);
-        var timeout = holdsUpFastWatch ? ShortTimeout : _stallTimeout;
         var isBlockingOthers = _hasRefused || hasNoTurn || _queue.Waiting.Any(share => share.Holders == 0);
         var stalled = _queue.Holders
             .Where(holder => isBlockingOthers || holder.Share.Waiters.Count > 0)
             .Where(holder => holder.TookAt is { } tookAt
-                && _time.GetElapsedTime(Math.Max(tookAt, holder.Share.TookAt), now) >= timeout);
+                && _time.GetElapsedTime(Math.Max(tookAt, holder.Share.TookAt), now) >= TimeoutOf(holder));
         foreach (var call in stalled.Select(holder => holder.Call).ToList())
             End(call);
+
+        // A watch resumes without losing a change, so it gives way sooner if it holds up a fast one. But a slow reader
+        // looks stalled for that long too, and would lose every further attempt.
+        TimeSpan TimeoutOf(Reservation holder) =>
+            holdsUpFastWatch && !holder.IsSlow && !holder.Call.IsResumed ? ShortTimeout : _stallTimeout;
     }
 
     /// <summary>The code "unavailable" does not deny that a write was applied.</summary>

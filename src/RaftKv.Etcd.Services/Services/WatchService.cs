@@ -40,6 +40,8 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
                 all.Key = _zero;
             if (request.CreateRequest is { StartRevision: 0 })
                 await store.CatchUpAsync();
+            if (request.CreateRequest is { StartRevision: > 0 and var start } && start <= store.Revision)
+                call.IsResumed = true;
             await watches.AskAsync(request, call.Cancellation);
         }
     }

@@ -11,7 +11,8 @@ namespace RaftKv.Scenarios.Etcd;
 /// <summary>Watchers that read large values slowly take turns, and delay no fast watcher.</summary>
 public sealed class SlowWatcherTests
 {
-    private const long LimitBytes = 10_000_000;
+    private const long LimitBytes = 60_000_000;
+    private const long RoomBytes = 1_000_000;
     private const int ValueBytes = 150_000;
     private const int Values = 6;
     private const int Watchers = 12;
@@ -45,7 +46,8 @@ public sealed class SlowWatcherTests
         for (var step = 0; step < Watchers * Values && slow.Min(EventsOf) < Values; step++)
         {
             Assert.InRange(slow.Max(EventsOf) - slow.Min(EventsOf), 0, 2);
-            Assert.InRange(memory.BytesOf(MemoryUse.Events), 1, memory.ShareOf(MemoryUse.Events) + (2 * ValueBytes));
+            var freeBytes = memory.ShareOf(MemoryUse.Events) - memory.BytesOf(MemoryUse.Events);
+            Assert.InRange(RoomBytes - freeBytes, 1, RoomBytes + (2 * ValueBytes));
             EndFlushes(slow);
             await member.Rig.SleepAsync(Rig.Moment / 10);
         }
@@ -88,6 +90,44 @@ public sealed class SlowWatcherTests
         Assert.Equal(1, EventsOf(fast));
     });
 
+    [Fact]
+    public void A_watcher_that_needs_seconds_for_each_event_loses_its_stream_at_most_once() => Run(async member =>
+    {
+        var losses = Enumerable.Range(0, Watchers).Select(number => ReadSlowlyAsync(member, $"k{number}")).ToList();
+        await member.Rig.SleepAsync(2 * Rig.Moment);
+
+        for (var puts = 0; puts < 2 * Watchers; puts++)
+            await member.Services.PutAsync($"k{puts % Watchers}", ValueBytes);
+
+        Assert.Equal(1, (await Task.WhenAll(losses)).Max());
+    });
+
+    /// <summary>Reads two events, and begins again whenever the stream ends.</summary>
+    /// <returns>How often it has ended.</returns>
+    private static async Task<int> ReadSlowlyAsync(MeteredMember member, string key)
+    {
+        var call = await WatchAsync(member, key, proxy: null);
+        var start = ((WatchResponse)call.Responses[0]).Header.Revision + 1;
+        var resume = new WatchRequest { CreateRequest = new() { Key = Bytes(key), StartRevision = start } };
+        var losses = 0;
+        call.IsStalled = true;
+        while (EventsOf(call) < 2 && losses < 2)
+        {
+            await member.Rig.SleepAsync(TimeSpan.FromSeconds(5));
+            call.Resume();
+            if (call.End.IsCompleted)
+            {
+                losses++;
+                call = new LabCall(member.Services, resume, login: null);
+            }
+
+            call.IsStalled = true;
+        }
+
+        call.Cancel();
+        return losses;
+    }
+
     private static void EndFlushes(List<LabCall> calls)
     {
         foreach (var call in calls.FindAll(call => call.Reserved is { HasUnsent: true }))
@@ -111,10 +151,11 @@ public sealed class SlowWatcherTests
     {
         var calls = new List<LabCall>();
         while (calls.Count < Watchers)
-            calls.Add(await WatchAsync(member, "config", proxy));
+            calls.Add(await WatchAsync(member, $"config{calls.Count}", proxy));
         calls.ForEach(call => call.IsStalled = true);
-        for (var values = 0; values < Values; values++)
-            await member.Services.PutAsync("config", ValueBytes);
+        // Watchers of one key would share the memory of its values.
+        for (var puts = 0; puts < Values * Watchers; puts++)
+            await member.Services.PutAsync($"config{puts % Watchers}", ValueBytes);
         await member.Rig.SleepAsync(Rig.Moment / 10);
         return calls;
     }
@@ -122,6 +163,9 @@ public sealed class SlowWatcherTests
     private static void Run(Func<MeteredMember, Task> test) => MeteredMember.Run(
         async member =>
         {
+            // The heap is ample for the values and their log. Only the events lack room.
+            var memory = member.Services.Memory;
+            memory.Add(MemoryUse.Events, memory.ShareOf(MemoryUse.Events) - RoomBytes);
             // Watches wait until the history has begun.
             await member.Services.PutAsync("first");
             await test(member);

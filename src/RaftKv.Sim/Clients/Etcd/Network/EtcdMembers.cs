@@ -180,10 +180,14 @@ internal sealed class EtcdMembers
     /// <summary>A member's account must have every large response that waits for its client.</summary>
     private void RequireCounted(Port port)
     {
-        var untaken = _calls.Select(served => served.Call)
+        var waiting = _calls.Select(served => served.Call)
             .Where(call => call.Loop == port.Loop && call is { HasEnded: false, IsEnding: false })
             .Where(call => call.UntakenBytes > _settings.Limits.SmallAnswerBytes)
-            .Sum(call => (long)call.UntakenBytes);
+            .ToList();
+        var sharedBytes = waiting.SelectMany(call => call.UntakenValues)
+            .CountBy(value => value)
+            .Sum(uses => (uses.Value - 1L) * uses.Key.Length);
+        var untaken = waiting.Sum(call => (long)call.UntakenBytes) - sharedBytes;
         var account = port.Server.Node.Memory;
         var counted = account.BytesOf(MemoryUse.Answers) + account.BytesOf(MemoryUse.Events)
             - _settings.EventsOfOthers(account);
