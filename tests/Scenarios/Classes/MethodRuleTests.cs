@@ -82,6 +82,35 @@ public sealed class MethodRuleTests
         }
     });
 
+    [Theory]
+    [InlineData(1.2)]
+    [InlineData(10)]
+    public void A_member_that_pauses_is_not_taken_for_upgraded(double electionTimeouts) => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 2)
+        {
+            HasOwnHosts = true,
+            Configure = each => each.Replica.Raft.Id.Value == 1 ? Hosting<NewCounter>(each) : Hosting<Counter>(each),
+        };
+        await cluster.StartAsync();
+        await using var clerk = cluster.NewClerk();
+        var client = new ReplicatedClient<NewCounter>(clerk);
+        await clerk.TransferLeadershipAsync(1);
+        await client.CallAsync(counter => counter.Add(1));
+        var old = cluster.Follower;
+
+        cluster.HostOf(old).Pause();
+        var call = client.CallAsync(counter => counter.Negate());
+        await rig.SleepAsync(old.Replica.Raft.Options.ElectionTimeout * electionTimeouts);
+        cluster.HostOf(old).Resume();
+
+        await Assert.ThrowsAnyAsync<ClerkException>(() => call);
+        await clerk.TransferLeadershipAsync(1);
+        await client.CallAsync(counter => counter.Add(1));
+        await Fails.WithAsync<KvRejectedException>("upgrade all", () => client.CallAsync(counter => counter.Negate()));
+        Assert.Equal(3, await client.CallAsync(counter => counter.Add(1)));
+    });
+
     private static KvServerOptions Hosting<T>(KvServerOptions options) =>
         options with { KeyValue = new KvOptions { Class = new ReplicatedClass(typeof(T)) } };
 

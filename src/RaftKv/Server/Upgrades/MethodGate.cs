@@ -25,7 +25,7 @@ internal sealed class MethodGate(Raft raft, KvStateMachine machine, MemberChanne
     }
 
     /// <summary>Asks the members. Concurrent calls of one method share the question.</summary>
-    /// <returns>Why the call must be rejected; <see langword="null"/> if the gate admits it from now on.</returns>
+    /// <returns>Why the call must be rejected; <see langword="null"/> if it may try the gate again.</returns>
     public async Task<string?> AskAsync(KvRequest call)
     {
         if (_questions.TryGetValue(call.Key, out var open))
@@ -39,6 +39,7 @@ internal sealed class MethodGate(Raft raft, KvStateMachine machine, MemberChanne
 
     private async Task<string?> AskMembersAsync(KvRequest call)
     {
+        var term = raft.Term;
         var answers = raft.Configuration.Members
             .Where(member => member.Id != raft.Id && channels.IsReachable(member.Id))
             .Select(member => AskAsync(member, call))
@@ -49,13 +50,16 @@ internal sealed class MethodGate(Raft raft, KvStateMachine machine, MemberChanne
                 return problem;
         }
 
-        _passed.Add(call.Key);
+        // If a majority was silent, this server has stepped down. That majority may still lack the method.
+        if (raft.Role == Role.Leader && raft.Term == term)
+            _passed.Add(call.Key);
         return null;
     }
 
     private async Task<string?> AskAsync(Member member, KvRequest call)
     {
-        var timeout = raft.Options.ElectionTimeout;
+        // Longer than a leader stays without a majority.
+        var timeout = raft.Options.MemberCallTimeout;
         using var channel = channels.Open(member, timeout);
         // Every server rejects an unknown call at once. Without a session, even a new leader does not run a known one.
         var command = new KvCommand(call, default, new RequestId(1), new RequestId(1));
