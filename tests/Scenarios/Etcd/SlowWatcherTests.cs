@@ -60,12 +60,7 @@ public sealed class SlowWatcherTests
     {
         var fast = await WatchAsync(member, "flag", proxy: null);
         var slow = await BeginSlowWatchersAsync(member, proxy: null);
-        slow.ForEach(call => call.IsTrickling = true);
-        while (slow.Min(EventsOf) < 2)
-        {
-            await member.Rig.SleepAsync(TimeSpan.FromSeconds(2));
-            EndFlushes(slow);
-        }
+        await ShowSlownessAsync(member, slow);
 
         for (var values = 0; values < 5; values++)
             await member.Services.PutAsync("flag", ValueBytes);
@@ -73,6 +68,20 @@ public sealed class SlowWatcherTests
 
         Assert.Equal(5, EventsOf(fast));
         Assert.NotEmpty(member.Services.Events.Waiting);
+    });
+
+    [Fact]
+    public void Watchers_that_have_shown_that_they_are_slow_may_pause_longer_than_new_ones() => Run(async member =>
+    {
+        var slow = await BeginSlowWatchersAsync(member, proxy: null);
+        await ShowSlownessAsync(member, slow);
+        var newcomers = await BeginSlowWatchersAsync(member, proxy: null);
+
+        slow.ForEach(call => call.IsTrickling = false);
+        await member.Rig.SleepAsync(TimeSpan.FromSeconds(3));
+
+        Assert.Contains(newcomers, call => call.End.IsCompleted);
+        Assert.DoesNotContain(slow, call => call.End.IsCompleted);
     });
 
     [Fact]
@@ -126,6 +135,16 @@ public sealed class SlowWatcherTests
 
         call.Cancel();
         return losses;
+    }
+
+    private static async Task ShowSlownessAsync(MeteredMember member, List<LabCall> calls)
+    {
+        calls.ForEach(call => call.IsTrickling = true);
+        while (calls.Min(EventsOf) < 2)
+        {
+            await member.Rig.SleepAsync(TimeSpan.FromSeconds(2));
+            EndFlushes(calls);
+        }
     }
 
     private static void EndFlushes(List<LabCall> calls)
