@@ -139,15 +139,18 @@ internal sealed class MaintenanceService(
     private async ValueTask<MoveLeaderResponse> MoveLeaderAsync(MoveLeaderRequest request, Call call)
     {
         rules.RequireLeader();
-        return await store.AskAsync(TransferAsync(), call.Cancellation)
-            ? new MoveLeaderResponse { Header = HeaderThatEtcdLacks() }
-            : throw EtcdException.Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
+        var successor = NodeId.None;
+        if (await store.AskAsync(TransferAsync(), call.Cancellation))
+            return new MoveLeaderResponse { Header = HeaderThatEtcdLacks() };
+        throw store.Replica.Raft.Configuration.IsVoter(successor)
+            ? EtcdException.Of(GrpcStatus.Unknown, "request timed out, leader transfer took too long")
+            : EtcdException.Of(GrpcStatus.FailedPrecondition, "bad leader transferee");
 
         async Task<bool> TransferAsync()
         {
             try
             {
-                var successor = cluster.Find(request.TargetID);
+                successor = cluster.Find(request.TargetID);
                 call.Action = $"{new TransferRequest(successor)}";
                 await store.Clerk.TransferLeadershipAsync(successor.Value, call.Cancellation);
                 return true;

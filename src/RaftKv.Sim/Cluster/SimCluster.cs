@@ -102,6 +102,9 @@ internal sealed class SimCluster
     /// <summary>The machines for nodes. Faults hit these.</summary>
     public IReadOnlyList<Machine> Machines => _machines;
 
+    /// <summary>The machines whose servers believe that they lead the first group.</summary>
+    public IEnumerable<Machine> Leaders => _machines.Where((_, host) => Leads(ServerOn(host)));
+
     /// <summary>The hosts of the <see cref="Machines"/>.</summary>
     public IReadOnlyList<SimNode> Hosts => _hosts;
 
@@ -171,7 +174,7 @@ internal sealed class SimCluster
     /// <summary>Returns a machine whose server believes it leads, or null. There may be several.</summary>
     public Machine? Leader(IDecisions choose)
     {
-        Machine[] leaders = [.. _machines.Where((_, host) => Leads(ServerOn(host)))];
+        Machine[] leaders = [.. Leaders];
         return leaders.Length == 0 ? null : leaders[choose.Choose("leader", leaders.Length)];
     }
 

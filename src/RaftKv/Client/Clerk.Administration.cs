@@ -5,7 +5,7 @@ namespace RaftKv.Client;
 // Operations for administrators.
 public sealed partial class Clerk
 {
-    /// <summary>Transfers leadership. A retry is harmless: the current leader has nothing to do.</summary>
+    /// <summary>Transfers leadership, and waits for the election. A retry for the same node is harmless.</summary>
     /// <param name="node">Id of the new leader; <see langword="null"/>: the leader chooses a voter.</param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <exception cref="KvRejectedException">The server is not a voter, or did not take over in time.</exception>

@@ -30,12 +30,11 @@ internal sealed class AdministrationOperations(
         job.Announce($"transfer the leadership{(node is null ? "" : $" to n{node}")}");
         job.MayBeRejected = deadlines is not { IsFaultFree: true }
             || node > configuration.Nodes || configuration.Nodes == 1;
+        var since = deadlines?.OldestLeadership() ?? job.Began;
         await job.Clerk.TransferLeadershipAsync(node, job.Token);
-        if (node is null || deadlines is not { IsFaultFree: true })
+        if (node is null || deadlines is null)
             return;
-        // The answer comes when the old leader has stepped down.
-        await job.WaitAsync(configuration.ElectionTimeout / 2);
-        var hasLed = deadlines.HasLed(new NodeId(node.Value), job.Began);
+        var hasLed = deadlines.WasElected(new NodeId(node.Value), since);
         job.Require(hasLed, Property, "succeeds, but that server has not led");
     }
 

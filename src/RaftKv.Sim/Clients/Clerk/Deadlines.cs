@@ -12,12 +12,14 @@ namespace RaftKv.Sim.Clients;
 internal sealed class Deadlines
 {
     private readonly SimWorld _world;
+    private readonly SimCluster _cluster;
     private readonly TimeSpan _slack;
     private readonly List<(TimeSpan At, NodeId Leader)> _elections = [];
 
     public Deadlines(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     {
         (_world, _slack) = (world, configuration.ElectionTimeout * 2);
+        _cluster = cluster;
         PageTime = (configuration.Faults.Latency * 4) + configuration.Faults.FlushLatency;
         IsFaultFree = configuration.Operations is { IsFaultFree: true };
         cluster.Elected += leader => _elections.Add((world.Now, leader.Member.Id));
@@ -39,4 +41,13 @@ internal sealed class Deadlines
     public bool HasLed(NodeId server, TimeSpan since) => _elections
         .Skip(IsFaultFree ? _elections.FindLastIndex(election => election.At < since - _slack) : 0)
         .Any(election => election.Leader == server);
+
+    /// <summary>When the oldest leadership began in which a server still believes; now, if there is none.</summary>
+    public TimeSpan OldestLeadership() => _cluster.Leaders
+        .Select(leader => _elections.FindLast(election => election.Leader == leader.Member.Id).At)
+        .DefaultIfEmpty(_world.Now)
+        .Min();
+
+    public bool WasElected(NodeId server, TimeSpan since) =>
+        _elections.Exists(election => election.Leader == server && election.At >= since);
 }

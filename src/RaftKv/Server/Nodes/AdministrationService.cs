@@ -58,7 +58,7 @@ internal sealed class AdministrationService(
 
         var answer = refusal ?? request switch
         {
-            TransferRequest transfer => await TransferAsync(replica, transfer.Successor),
+            TransferRequest transfer => await new RequestedTransfer(node, replica, transfer.Successor).RunAsync(),
             MembershipRequest membership => await ChangeMembershipAsync(replica, membership),
             StatusRequest status => await DescribeAsync(replica, status.Wait),
             SnapshotRequest snapshot => await ReadSnapshotAsync(replica, snapshot),
@@ -99,21 +99,6 @@ internal sealed class AdministrationService(
         await replica.Silence.WaitForEndAsync(wait);
         return new KvReply(KvStatus.Ok) { Server = StatusOf(node, replica) };
     }
-
-    private async Task<KvReply> TransferAsync(IReplica replica, NodeId successor) =>
-        await replica.TransferAsync(successor) switch
-        {
-            TransferStatus.Done => new KvReply(KvStatus.Ok),
-            TransferStatus.NotLeader => new Referral(node, replica).To(replica.Raft.Leader),
-            TransferStatus.NoVoter => new KvReply(
-                KvStatus.Rejected,
-                successor == NodeId.None
-                    ? "no other member can vote"
-                    : $"{successor.Name} cannot vote, so it cannot lead"),
-            TransferStatus.TimedOut => new KvReply(
-                KvStatus.Rejected, "the chosen server did not take over within an election time-out; the leader stays"),
-            _ => new KvReply(KvStatus.Busy, "a transfer of leadership is already in progress"),
-        };
 
     private async Task<KvReply> ChangeMembershipAsync(IReplica replica, MembershipRequest request)
     {

@@ -1,0 +1,52 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>A transfer of the leadership that a client has asked for, with the election that ends it.</summary>
+/// <param name="node">The node.</param>
+/// <param name="replica">The replica that the client takes for the leader.</param>
+/// <param name="successor">The new leader; none: the leader chooses a voter.</param>
+internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId successor)
+{
+    /// <summary>The election time-outs for the successor's election, and for the next one if it loses.</summary>
+    private const int TimeoutsForElection = 4;
+
+    private static readonly TimeSpan _lookInterval = TimeSpan.FromMilliseconds(10);
+
+    public async Task<KvReply> RunAsync() => await replica.TransferAsync(successor) switch
+    {
+        TransferStatus.Done => Judge(await WaitForLeaderAsync()),
+        TransferStatus.NotLeader => new Referral(node, replica).To(replica.Raft.Leader),
+        TransferStatus.NoVoter => new KvReply(
+            KvStatus.Rejected,
+            successor == NodeId.None ? "no other member can vote" : $"{successor.Name} cannot vote, so it cannot lead"),
+        TransferStatus.TimedOut => new KvReply(
+            KvStatus.Rejected, "the chosen server did not take over within an election time-out; the leader stays"),
+        _ => new KvReply(KvStatus.Busy, "a transfer of leadership is already in progress"),
+    };
+
+    /// <summary>A leader steps down when its successor asks for votes, so the election is still open then.</summary>
+    /// <returns>The winner; none if this server does not hear of one in time.</returns>
+    private async Task<NodeId> WaitForLeaderAsync()
+    {
+        var time = node.Platform.Time;
+        var began = time.GetTimestamp();
+        var limit = TimeoutsForElection * replica.ElectionTimeout;
+        while (replica.Raft.Leader == NodeId.None && !replica.IsStopped && time.GetElapsedTime(began) < limit)
+            await Task.Delay(_lookInterval, time);
+        return replica.Raft.Leader;
+    }
+
+    private KvReply Judge(NodeId leader)
+    {
+        // Without a named successor, stepping down is enough. A retry would depose the next leader, too.
+        var isDone = successor == NodeId.None ? leader != replica.Raft.Id : leader == successor;
+        if (isDone)
+            return new KvReply(KvStatus.Ok);
+        if (leader == NodeId.None)
+            return new KvReply(KvStatus.Busy, "it has stepped down, but knows no new leader yet");
+        // A referral would make the client try again, and each lost election stops all writes.
+        return new KvReply(KvStatus.Rejected, $"the chosen server did not take over; {leader.Name} was elected");
+    }
+}
