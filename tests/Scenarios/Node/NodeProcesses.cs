@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Text.RegularExpressions;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Node.Startup;
 using Xunit;
 
@@ -74,6 +75,20 @@ internal sealed partial class NodeProcesses(
     {
         OperationTimeout = TimeSpan.FromMinutes(3),
     });
+
+    /// <summary>Asks a running node for its status. That call has only one attempt, so it gets a long one.</summary>
+    public async Task<ServerStatus> StatusAsync(int id)
+    {
+        await using var clerk = RaftKvClient.Connect(RaftKvClient.Options(Endpoints) with
+        {
+            AttemptTimeout = TimeSpan.FromSeconds(30),
+        });
+        return await clerk.GetStatusAsync(Address(id));
+    }
+
+    /// <summary>Waits until all founders have started. A write needs only two of them.</summary>
+    public Task AllServeAsync() => Eventually.HoldsAsync(
+        "all nodes serve", () => Ids.All(id => Log.Contains($"serves at {Address(id)}", StringComparison.Ordinal)));
 
     public void StartAll()
     {

@@ -12,7 +12,7 @@ public sealed class LockProviderTests(EtcdNode node) : IClassFixture<EtcdNode>
 {
     private static readonly TimeSpan _soon = TimeSpan.FromSeconds(30);
 
-    private readonly RaftKvLockProvider _locks = new(node.Clerk, time: TimeSpan.FromSeconds(2));
+    private readonly RaftKvLockProvider _locks = new(node.Clerk, time: TimeSpan.FromMinutes(1));
 
     [Fact]
     public void A_lock_excludes_itself_but_no_other_lock()
@@ -128,6 +128,7 @@ public sealed class LockProviderTests(EtcdNode node) : IClassFixture<EtcdNode>
     [Fact]
     public async Task A_forgotten_handle_tells_its_owner_and_releases_its_lock()
     {
+        var brief = new RaftKvLockProvider(node.Clerk, time: TimeSpan.FromSeconds(2));
         var lost = await ForgetAsync();
         await Eventually.HoldsAsync("the lock is free", async () =>
         {
@@ -139,7 +140,7 @@ public sealed class LockProviderTests(EtcdNode node) : IClassFixture<EtcdNode>
 
         await Eventually.HoldsAsync("the owner knows", () => lost.IsCancellationRequested);
 
-        async Task<CancellationToken> ForgetAsync() => (await _locks.AcquireLockAsync("forgotten")).HandleLostToken;
+        async Task<CancellationToken> ForgetAsync() => (await brief.AcquireLockAsync("forgotten")).HandleLostToken;
     }
 
     [Fact]

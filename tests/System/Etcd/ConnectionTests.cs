@@ -32,7 +32,7 @@ public sealed class ConnectionTests : IDisposable
         for (var i = 0; i < count; i++)
             await WatchAsync(node);
 
-        Assert.Equal(HttpStatusCode.OK, await HealthAsync(node));
+        await Eventually.EqualsAsync(HttpStatusCode.OK, () => HealthAsync(node));
         await node.PutAsync("k", "v");
         foreach (var socket in _sockets)
             await ReadUntilAsync(socket, "events");

@@ -32,6 +32,13 @@ internal sealed class EtcdCluster : IAsyncDisposable
         return cluster;
     }
 
+    /// <summary>Starts a cluster whose leader outlasts the pauses of a busy machine.</summary>
+    public static Task<EtcdCluster> StartStableAsync(Action<NodeOptions>? configure = null) => StartAsync(options =>
+    {
+        options.ElectionTimeoutMs = 3000;
+        configure?.Invoke(options);
+    });
+
     public string Address(int id) => $"127.0.0.1:{_port + (2 * id) - 2}";
 
     public string Endpoint(int id) => $"127.0.0.1:{Options(id).EtcdPort}";

@@ -67,14 +67,11 @@ public sealed class EtcdCommandTests : IDisposable
 
         ProgramProcess StartWith(string printed)
         {
-            using var variables = new EnvironmentVariables(
-            [
-                .. from line in printed.Split('\n')
-                   where line.StartsWith("ETCD_", StringComparison.Ordinal)
-                   let parts = line.Split('=', 2)
-                   select (parts[0], parts[1].Trim('"')),
-            ]);
-            return new ProgramProcess(Flags("second", 2));
+            var variables = printed.Split('\n')
+                .Where(line => line.StartsWith("ETCD_", StringComparison.Ordinal))
+                .Select(line => line.Split('=', 2))
+                .ToDictionary(parts => parts[0], parts => parts[1].Trim('"'));
+            return new ProgramProcess(variables, Flags("second", 2));
         }
     }
 
@@ -83,9 +80,9 @@ public sealed class EtcdCommandTests : IDisposable
     {
         using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         systemd.Bind(new UnixDomainSocketEndPoint(_directory.File("notify")));
-        using var variables = new EnvironmentVariables(("NOTIFY_SOCKET", _directory.File("notify")));
         var own = _certificates.Files("ca", "server.crt");
         using var node = new ProgramProcess(
+            new Dictionary<string, string> { ["NOTIFY_SOCKET"] = _directory.File("notify") },
             "etcd", "-data-dir", _directory.File("data"), "-cert-file", own.CertFile, "-key-file", own.KeyFile,
             $"-listen-client-urls={Url(0)},{Url(2, "http")}", $"-advertise-client-urls={Url(0)}",
             $"-listen-peer-urls={Url(1, "http")}", $"-initial-advertise-peer-urls={Url(3, "http")}",
@@ -134,6 +131,7 @@ public sealed class EtcdCommandTests : IDisposable
             $"--cert-file={server.CertFile}", $"--key-file={server.KeyFile}", $"--trusted-ca-file={server.CaFile}",
             $"--peer-cert-file={peer.CertFile}", $"--peer-key-file={peer.KeyFile}",
             $"--peer-trusted-ca-file={peer.CaFile}", "--client-cert-auth=true", "--peer-client-cert-auth=true",
+            "--election-timeout=3000",
         ];
     }
 

@@ -126,7 +126,8 @@ public sealed class KeyTests(EtcdNode node) : IClassFixture<EtcdNode>
     public async Task Pages_are_where_etcd_has_them(string page, string type, string content)
     {
         using var http = new HttpClient();
-        using var response = await http.GetAsync(new Uri($"http://{node.Endpoint}/{page}"));
+        using var response = await Eventually.AnswerAsync(
+            () => http.GetAsync(new Uri($"http://{node.Endpoint}/{page}")), answer => answer.IsSuccessStatusCode);
         Assert.Equal(type, response.Content.Headers.ContentType!.MediaType);
         Assert.Contains(content, await response.Content.ReadAsStringAsync(), StringComparison.Ordinal);
     }

@@ -13,7 +13,7 @@ public sealed class LargeResultTests
     [Fact]
     public async Task Every_member_answers_transactions_and_deletions_of_any_size()
     {
-        await using var cluster = await EtcdCluster.StartAsync();
+        await using var cluster = await EtcdCluster.StartStableAsync();
         var value = ByteString.CopyFrom(new byte[1_000_000]);
         var all = new RequestOp { RequestRange = new RangeRequest { Key = Bytes("big/"), RangeEnd = EndOf("big/") } };
         for (var i = 0; i < Keys; i++)

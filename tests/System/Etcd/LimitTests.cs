@@ -30,7 +30,7 @@ public sealed class LimitTests(EtcdNode node) : IClassFixture<EtcdNode>
     [Fact]
     public async Task Every_member_takes_large_keys_values_and_transactions()
     {
-        await using var cluster = await EtcdCluster.StartAsync();
+        await using var cluster = await EtcdCluster.StartStableAsync();
         for (var id = 1; id <= 3; id++)
         {
             var key = Bytes($"{id}".PadRight(50_000, 'k'));

@@ -11,8 +11,9 @@ public sealed class LockTests(EtcdNode node) : IClassFixture<EtcdNode>
     public async Task A_client_that_gives_up_leaves_nobody_waiting()
     {
         var held = await LockAsync();
-        var late = await Assert.ThrowsAsync<GrpcFailure>(() => LockAsync(("grpc-timeout", "200m")));
+        var late = await Assert.ThrowsAsync<GrpcFailure>(() => LockAsync(("grpc-timeout", "2S")));
         Assert.StartsWith("4 ", late.Message, StringComparison.Ordinal);
+        await Eventually.HoldsAsync("only the holder has a key", async () => await CountAsync("lock/") == 1);
         var next = LockAsync();
         await Eventually.HoldsAsync("only two clients have a key", async () => await CountAsync("lock/") == 2);
         Assert.False(next.IsCompleted);

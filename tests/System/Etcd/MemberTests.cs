@@ -51,7 +51,7 @@ public sealed class MemberTests
     [Fact]
     public async Task A_member_is_added_before_it_starts_and_sends_its_clients_away_when_it_is_removed()
     {
-        await using var cluster = await EtcdCluster.StartAsync();
+        await using var cluster = await EtcdCluster.StartStableAsync();
         var request = new MemberAddRequest { PeerURLs = { $"http://{cluster.Address(4)}" }, IsLearner = true };
         var added = (await ChangeAsync("Add", request, MemberAddResponse.Parser)).Member;
         Assert.Equal(

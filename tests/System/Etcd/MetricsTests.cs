@@ -59,7 +59,7 @@ public sealed class MetricsTests
     [Fact]
     public async Task Calls_peers_and_disks_are_measured_under_etcds_names()
     {
-        await using var cluster = await EtcdCluster.StartAsync(options => options.SnapshotEveryEntries = 2);
+        await using var cluster = await EtcdCluster.StartStableAsync(options => options.SnapshotEveryEntries = 2);
         var ids = new Dictionary<int, ulong>();
         var leaderId = 0UL;
         for (var id = 1; id <= 3; id++)

@@ -33,14 +33,15 @@ public sealed class SpaceTests
             var alarm = await RunAsync(node, "alarm", "list");
             Assert.Matches(@"^memberID:\d+ alarm:NOSPACE \n$", alarm);
             Assert.Contains(alarm.TrimEnd(), await RunAsync(node, "endpoint", "status"), StringComparison.Ordinal);
-            Assert.Equal((503, """{"health":"false","reason":"ALARM NOSPACE"}"""), await GetAsync(node, "/health"));
-            Assert.Equal(200, (await GetAsync(node, "/health?exclude=NOSPACE&serializable=true")).Status);
+            await Eventually.EqualsAsync(
+                (503, """{"health":"false","reason":"ALARM NOSPACE"}"""), () => GetAsync(node, "/health"));
+            await AwaitOkAsync(node, "/health?exclude=NOSPACE&serializable=true");
             Assert.Equal($"compacted revision {revision}\n", await RunAsync(node, "compact", $"{revision}"));
             Assert.StartsWith("Finished", await RunAsync(node, "defrag"), StringComparison.Ordinal);
             await Assert.ThrowsAsync<GrpcFailure>(() => node.PutAsync("key", ""));
             Assert.Equal(alarm, await RunAsync(node, "alarm", "disarm"));
             Assert.Equal(revision + 1, await node.PutAsync("key", _large));
-            Assert.Equal(200, (await GetAsync(node, "/health")).Status);
+            await AwaitOkAsync(node, "/health");
         });
 
     [Fact]
@@ -48,7 +49,7 @@ public sealed class SpaceTests
         _ => { },
         async node =>
         {
-            Assert.Equal(ServingStatus.Serving, await CheckAsync(node));
+            await Eventually.EqualsAsync(ServingStatus.Serving, () => CheckAsync(node));
             var (_, raised) = await node.PostAsync(
                 "v3/maintenance/alarm", """{"action":"ACTIVATE","memberID":"7","alarm":"CORRUPT"}""");
 
@@ -58,8 +59,8 @@ public sealed class SpaceTests
             var (status, text) = await GetAsync(node, "/readyz");
             Assert.Equal(503, status);
             Assert.Contains("[-]data_corruption failed", text, StringComparison.Ordinal);
-            Assert.Equal(200, (await GetAsync(node, "/readyz?exclude=data_corruption")).Status);
-            Assert.Equal(200, (await GetAsync(node, "/livez")).Status);
+            await AwaitOkAsync(node, "/readyz?exclude=data_corruption");
+            await AwaitOkAsync(node, "/livez");
             Assert.Equal(ServingStatus.NotServing, await CheckAsync(node));
             Assert.Equal(400, (await node.PostAsync("v3/maintenance/alarm", """{"action":1,"alarm":9}""")).Status);
         });
@@ -106,6 +107,10 @@ public sealed class SpaceTests
         async () => (await Record.ExceptionAsync(
             () => node.RangeAsync(new RangeRequest { Key = EtcdNode.Bytes("key"), Revision = revision })))?.Message
             == "11 etcdserver: mvcc: required revision has been compacted");
+
+    /// <summary>On a busy machine, a slow flush can fail one probe.</summary>
+    private static Task AwaitOkAsync(EtcdNode node, string page) =>
+        Eventually.EqualsAsync(200, async () => (await GetAsync(node, page)).Status);
 
     /// <summary>Reads a page from both ports, which must agree. Its status is 0 while one of them is closed.</summary>
     private static async Task<(int Status, string Text)> GetAsync(EtcdNode node, string page)

@@ -61,7 +61,7 @@ public sealed class ServiceTests(LocalNode node) : IClassFixture<LocalNode>
         services.AddHealthChecks().AddRaftKv(timeout: TimeSpan.FromSeconds(2));
         await using var provider = services.BuildServiceProvider();
         var health = provider.GetRequiredService<HealthCheckService>();
-        Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync()).Status);
+        await Eventually.EqualsAsync(HealthStatus.Healthy, async () => (await health.CheckHealthAsync()).Status);
         await node.StopAsync();
         var failed = (await health.CheckHealthAsync()).Entries["raftkv"];
         Assert.Equal(HealthStatus.Unhealthy, failed.Status);

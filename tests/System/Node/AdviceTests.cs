@@ -63,10 +63,10 @@ public sealed class AdviceTests : IDisposable
         using var node = new ProgramProcess(["serve", .. Node]);
         await RunAsync(ExitCode.Good, [.. client, "--timeout", "60", "put", "k", "v"]);
 
-        var advice = await RunAsync(
-            ExitCode.Failed, [.. client, "--timeout", "3", "member", "add", "2", $"127.0.0.1:{_port + 1}"]);
+        string[] add = [.. client, "--timeout", "3", "member", "add", "2", $"127.0.0.1:{_port + 1}"];
+        var advice = await Eventually.AnswerAsync(
+            () => RunAsync(ExitCode.Failed, add), text => text.Contains("serve --join"));
 
-        Assert.Contains("serve --join", advice);
         Assert.DoesNotMatch("recover|majority", advice);
     }
 

@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Node;
 
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(SharedEnvironment))]
 public sealed class CommandLineTests
 {
     private static string Refused => new SocketException((int)SocketError.ConnectionRefused).Message;

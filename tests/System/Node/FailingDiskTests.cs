@@ -18,6 +18,7 @@ public sealed class FailingDiskTests : IDisposable
     public async Task Nodes_with_failing_disks_stop_and_acknowledge_nothing(string rule, string reason)
     {
         _nodes.StartAll();
+        await _nodes.AllServeAsync();
         await using var clerk = _nodes.Connect();
         await clerk.PutAsync("key", "before");
         _nodes.DiskFaults(1).Set(rule);

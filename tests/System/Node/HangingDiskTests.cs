@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using RaftKv.Scenarios.Faults;
 using Xunit;
 
@@ -24,7 +25,7 @@ public sealed class HangingDiskTests : IDisposable
         await Eventually.HoldsAsync($"n{victim} gives up the leadership because of its disk", async () =>
         {
             await clerk.PutAsync("k", "meanwhile");
-            if (_nodes.Log.Contains("its own disk has not finished a flush for", StringComparison.Ordinal))
+            if (Regex.IsMatch(_nodes.Log, $@"node{victim} \| .*its own disk has not finished a flush for"))
                 return true;
             var (leader, _) = await _nodes.LeaderAsync();
             if (leader != victim)
@@ -38,13 +39,14 @@ public sealed class HangingDiskTests : IDisposable
         });
 
         await clerk.PutAsync("k", "after");
-        var delay = (await clerk.GetStatusAsync(_nodes.Address(victim))).DiskDelay;
+        var delay = await Eventually.AnswerAsync(
+            async () => (await _nodes.StatusAsync(victim)).DiskDelay, known => known >= TimeSpan.FromSeconds(1));
         Assert.InRange(delay, TimeSpan.FromSeconds(1), TimeSpan.FromHours(1));
 
         _nodes.DiskFaults(victim).Set();
         await Eventually.HoldsAsync($"n{victim} has stored everything", async () =>
         {
-            var status = await clerk.GetStatusAsync(_nodes.Address(victim));
+            var status = await _nodes.StatusAsync(victim);
             return status.DiskDelay < TimeSpan.FromSeconds(1) && status.Applied >= status.Commit;
         });
         Assert.Equal("after", await clerk.GetStringAsync("k"));

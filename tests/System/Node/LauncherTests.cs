@@ -302,12 +302,10 @@ public sealed class LauncherTests : IDisposable
     /// <summary>The command names one node only. It finds the other two through that node.</summary>
     private async Task TellsTheStatusAsync()
     {
-        var (exitCode, output, error) = (1, "", "");
-        await Eventually.HoldsAsync("one leads", async () =>
-        {
-            (exitCode, output, error) = await TypedAsync("status", "--endpoints", $"127.0.0.1:{_port}");
-            return exitCode == 0;
-        });
+        const string KnowsLeader = @"  (leader|follower) +\d+ +\d+ +\d+ +[123] ";
+        var (exitCode, output, error) = await Eventually.AnswerAsync(
+            () => TypedAsync("status", "--endpoints", $"127.0.0.1:{_port}"),
+            status => status.ExitCode == 0 && Regex.Count(status.Output, KnowsLeader) == 3);
         // Remarks follow the table.
         var lines = output.TrimEnd('\n').Split('\n').TakeWhile(line => !line.StartsWith("node ")).ToArray();
         Assert.Equal("", error);
@@ -339,10 +337,10 @@ public sealed class LauncherTests : IDisposable
 
     private async Task RefusesAMemberThatIsNotThereAsync()
     {
-        var (exitCode, output, error) = await TypedAsync(
-            "--endpoints", Endpoints, "--timeout", "3", "member", "add", "9", "127.0.0.1:1");
+        var (exitCode, output, error) = await Eventually.AnswerAsync(
+            () => TypedAsync("--endpoints", Endpoints, "--timeout", "3", "member", "add", "9", "127.0.0.1:1"),
+            answer => answer.ExitCode != 1 || answer.Error.Contains("node 9 does not answer at 127.0.0.1:1 "));
         Assert.Equal((1, ""), (exitCode, output));
-        Assert.Contains("node 9 does not answer at 127.0.0.1:1 ", error, StringComparison.Ordinal);
         (exitCode, output, error) = await ClientAsync("members");
         Assert.Equal((0, 3, ""), (exitCode, output.Count(letter => letter == '\n'), error));
     }

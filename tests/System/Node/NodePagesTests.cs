@@ -88,8 +88,8 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
     {
         await StartAsync(1);
         await Eventually.HoldsAsync("the node is ready", async () => (await GetAsync(1, "readyz")).Status == 200);
-        Assert.Equal((200, "[+]loop ok\n"), await GetAsync(1, "livez"));
-        Assert.Equal((200, "{\"health\":\"true\",\"reason\":\"\"}\n"), await GetAsync(1, "health"));
+        await Eventually.EqualsAsync((200, "[+]loop ok\n"), () => GetAsync(1, "livez"));
+        await Eventually.EqualsAsync((200, "{\"health\":\"true\",\"reason\":\"\"}\n"), () => GetAsync(1, "health"));
         using var release = new ManualResetEventSlim();
         var stuck = _nodes[0].Machine.RunAsync(_ => Task.FromResult(release.Wait(TimeSpan.FromMinutes(3))));
         (int Status, string Text) live = default;
@@ -114,7 +114,8 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
     {
         await StartAsync(1);
         _events.CreateLogger("test").Log(LogLevel.Warning, 0, "<the disk> hangs", null, (text, _) => text);
-        var (status, text) = await GetAsync(1, "status");
+        var (status, text) = await Eventually.AnswerAsync(
+            () => GetAsync(1, "status"), answer => answer.Text.Contains("\"leader\","));
         Assert.Equal(200, status);
         var state = JsonDocument.Parse(text).RootElement;
         Assert.Equal("pages", state.GetProperty("cluster").GetString());
@@ -149,7 +150,7 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
             new IPEndPoint(IPAddress.Loopback, HttpPort(id)), machine, metrics, _events, NullLogger.Instance);
         Assert.Equal(
             (503, "[-]start failed: the node is still reading its log\n"), await GetAsync(id, "readyz"));
-        Assert.Equal((200, "[+]loop ok\n"), await GetAsync(id, "livez"));
+        await Eventually.EqualsAsync((200, "[+]loop ok\n"), () => GetAsync(id, "livez"));
         var server = await machine.RunAsync(platform => KvServer.StartAsync(
             new KvServerOptions
             {

@@ -20,6 +20,10 @@ internal sealed partial class ProgramProcess : IDisposable
     public ProgramProcess(IReadOnlyList<string> program, string[] arguments) =>
         _process = new([.. program, .. arguments]);
 
+    /// <summary>Starts the program with further environment variables.</summary>
+    public ProgramProcess(Dictionary<string, string> variables, params string[] arguments) =>
+        _process = new([.. NodeProcess.Program, .. arguments], variables);
+
     public int Id => _process.Id;
 
     /// <summary>The output so far.</summary>

@@ -26,11 +26,11 @@ public sealed class RecoveryTests : IDisposable
         {
             for (var key = 0; key < Keys; key++)
                 await clerk.PutAsync($"key{key}", $"{key}");
+            await _nodes.AllServeAsync();
             // The surviving node has all entries, so the test does not depend on lost ones.
             await Eventually.HoldsAsync("node 1 has applied everything", async () =>
             {
-                var status = await Task.WhenAll(
-                    NodeProcesses.Ids.Select(id => clerk.GetStatusAsync(_nodes.Address(id)).AsTask()));
+                var status = await Task.WhenAll(NodeProcesses.Ids.Select(_nodes.StatusAsync));
                 return status[0].Applied == status.Max(server => server.Applied);
             });
         }

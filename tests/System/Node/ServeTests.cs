@@ -11,6 +11,7 @@ namespace RaftKv.Scenarios.Node;
 public sealed class ServeTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
+    private readonly Dictionary<string, string> _variables = [];
     private readonly string _address = $"127.0.0.1:{LoopbackPorts.First(1)}";
 
     public void Dispose() => _directory.Dispose();
@@ -36,7 +37,7 @@ public sealed class ServeTests : IDisposable
         Assert.Contains("\nType=notify\n", Repository.Read("deploy/systemd/raftkv.service"), StringComparison.Ordinal);
         using var systemd = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
         systemd.Bind(new UnixDomainSocketEndPoint(_directory.File("notify")));
-        using var variables = new EnvironmentVariables(("NOTIFY_SOCKET", _directory.File("notify")));
+        _variables["NOTIFY_SOCKET"] = _directory.File("notify");
         Assert.Equal(0, await InitAsync());
         using var node = Serve(1);
         await node.PrintsAsync("serves at");
@@ -144,7 +145,7 @@ public sealed class ServeTests : IDisposable
         ["init", "--id", "1", "--member", $"1={_address}", "--data-directory", _directory.File("data")],
         TextWriter.Null, TextWriter.Null);
 
-    private ProgramProcess Serve(int id, params string[] flags) => new([
+    private ProgramProcess Serve(int id, params string[] flags) => new(_variables, [
         "serve", .. flags, "--id", $"{id}", "--member", $"{id}={_address}", "--data-directory", _directory.File("data"),
         "--log-directory", _directory.File("logs"),
     ]);

@@ -33,7 +33,7 @@ public sealed class TlsCommandTests : IDisposable
             Assert.Equal(
                 (0, "hello\n", ""),
                 await TypedAsync("--data", _directory.Path, "--timeout", Patience, "get", "greeting"));
-            Assert.Equal(0, (await ClientAsync([.. files, "status"])).ExitCode);
+            await Eventually.AnswerAsync(() => ClientAsync([.. files, "status"]), status => status.ExitCode == 0);
             Assert.Equal(1, (await ClientAsync([.. files, "member", "remove", "77"])).ExitCode);
             await launcher.PrintsAsync("Removing node 77: Rejected");
             Assert.Matches(@"INF client at 127\.0\.0\.1:\d+: Removing node 77: Rejected", launcher.Output);

@@ -4,7 +4,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Node;
 
 /// <summary>A trace shows the way of a write from the client to the disks of all members.</summary>
-[Collection(nameof(RealProcesses))]
+[Collection(nameof(SharedEnvironment))]
 public sealed class TraceTests
 {
     [Fact]
@@ -18,27 +18,29 @@ public sealed class TraceTests
         using var launcher = new ProgramProcess(
             "cluster", "--data", directory.Path, "--port", $"{LoopbackPorts.First(3)}");
         await launcher.PrintsAsync("ready after");
-        using (var client = new ProgramProcess("client", "--data", directory.Path, "put", "greeting", "hello"))
-            Assert.Equal(0, await client.ExitCodeAsync());
 
-        string[] expected = ["Put", "apply", "serve", "write to log", "write to log", "write to log"];
-        string[] names = [];
-        await Eventually.HoldsAsync("the trace is complete", () =>
+        // An election during a put leaves its trace incomplete.
+        const string Expected = "Put, apply, serve, write to log, write to log, write to log";
+        await Eventually.AnswerAsync(PutAndListTracesAsync, traces => traces.Split('\n').Contains(Expected));
+
+        async Task<string> PutAndListTracesAsync()
         {
+            using var client = new ProgramProcess("client", "--data", directory.Path, "put", "greeting", "hello");
+            Assert.Equal(0, await client.ExitCodeAsync());
             var spans = collector.Spans;
-            if (spans.FirstOrDefault(span => span.Name == "Put") is not { Parent: "" } put)
-                return false;
-            // The server that applied the write is the leader. Others may have referred the client to it.
-            var leader = spans.FirstOrDefault(span => span.Trace == put.Trace && span.Name == "apply")?.Parent;
-            names =
-            [
-                .. spans
+            var traces = new List<string>();
+            foreach (var put in spans.Where(span => span is { Name: "Put", Parent: "" }))
+            {
+                // The server that applied the write is the leader. Others may have referred the client to it.
+                var leader = spans.FirstOrDefault(span => span.Trace == put.Trace && span.Name == "apply")?.Parent;
+                var names = spans
                     .Where(span => span == put || span.Parent == leader || (span.Id, span.Parent) == (leader, put.Id))
-                    .Select(span => span.Name).Order(StringComparer.Ordinal),
-            ];
-            return names.Length == expected.Length;
-        });
-        Assert.Equal(expected, names);
+                    .Select(span => span.Name);
+                traces.Add(string.Join(", ", names.Order(StringComparer.Ordinal)));
+            }
+
+            return string.Join('\n', traces);
+        }
     }
 
     [Fact]

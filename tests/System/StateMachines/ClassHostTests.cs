@@ -11,6 +11,7 @@ using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
+using RaftKv.Maintenance;
 using RaftKv.Scenarios.Node;
 using Xunit;
 
@@ -27,9 +28,9 @@ public sealed class ClassHostTests : IDisposable
     [Fact]
     public async Task A_new_command_is_rejected_until_every_member_has_it()
     {
-        using var upgraded = await StartAsync<NewerCounter>(1, members: 2, "Start=Init");
+        using var upgraded = await StartAsync<NewerCounter>(1, members: 2, "Start=Init", "ElectionTimeoutMs=3000");
         var counter = upgraded.Services.GetRequiredService<ReplicatedClient<NewerCounter>>();
-        using (var old = await StartAsync<Counter>(2, members: 2, "Start=Init"))
+        using (var old = await StartAsync<Counter>(2, members: 2, "Start=Init", "ElectionTimeoutMs=3000"))
         {
             Assert.Equal(1, await counter.CallAsync(c => c.Add(1)));
             await using var clerk = RaftKvClient.Connect($"127.0.0.1:{_firstPort}");
@@ -178,11 +179,11 @@ public sealed class ClassHostTests : IDisposable
         }
 
         await using var clerk = RaftKvClient.Connect($"127.0.0.1:{_firstPort}");
-        await clerk.ChangeMembersAsync([new MemberChange(MemberChangeKind.Remove, new NodeId(3))]);
+        await SettledChange.MakeAsync(clerk, new(MemberChangeKind.Remove, new NodeId(3)), force: false, default);
         using var replacement = await StartAsync<Counter>(3, members: 3, "Start=Auto");
         await Eventually.HoldsAsync("it has an id", () => Directory.GetFiles(_directory.File("3"), "wal-*").Length > 0);
-        await clerk.ChangeMembersAsync(
-            [new MemberChange(MemberChangeKind.AddLearner, new NodeId(4), $"127.0.0.1:{_firstPort + 2}")]);
+        var addition = new MemberChange(MemberChangeKind.AddLearner, new NodeId(4), $"127.0.0.1:{_firstPort + 2}");
+        await SettledChange.MakeAsync(clerk, addition, force: false, default);
         await Eventually.HoldsAsync("it has joined with a new id", () => IsHealthyAsync(replacement));
         Assert.Equal(3, await counter.CallAsync(c => c.Add(2)));
     }
