@@ -15,7 +15,10 @@ internal sealed class JobGuard : IDisposable
     /// <summary>The only argument with which this program runs as a guard.</summary>
     public const string Argument = "--guard-job-of-lock";
 
+    private const string MarkVariable = "LOCK_GUARD";
+
     private readonly Process _process;
+    private string? _mark;
 
     private JobGuard(Process process) => _process = process;
 
@@ -32,7 +35,8 @@ internal sealed class JobGuard : IDisposable
         try
         {
             guard = new JobGuard(Process.Start(start)!);
-            return await guard._process.StandardOutput.ReadLineAsync(cancellationToken) is null
+            guard._mark = await guard._process.StandardOutput.ReadLineAsync(cancellationToken);
+            return guard._mark is null
                 ? throw new IOException("The process that guards COMMAND has ended at its start.")
                 : guard;
         }
@@ -51,7 +55,8 @@ internal sealed class JobGuard : IDisposable
     public static int Run()
     {
         using var ignored = new StopSignals(_ => { });
-        Console.WriteLine("ready");
+        var mark = Guid.NewGuid().ToString("N");
+        Console.WriteLine(mark);
         var processes = new List<JobProcess>();
         while (Console.ReadLine() is { } line)
         {
@@ -59,9 +64,15 @@ internal sealed class JobGuard : IDisposable
                 processes.Add(process);
         }
 
+        // The first process may have died after it started the job, but before it sent the id.
+        if (processes.Count == 0)
+            processes.AddRange(JobProcess.WithVariable(MarkVariable, mark));
         processes.ForEach(process => process.KillWithChildren());
         return ExitCode.Good;
     }
+
+    /// <summary>Marks the environment of a job, so that the guard can find it from its first moment.</summary>
+    public void Mark(ProcessStartInfo job) => job.Environment[MarkVariable] = _mark;
 
     /// <summary>Tells the guard of a process of the job.</summary>
     public void Add(int processId)

@@ -54,6 +54,16 @@ internal sealed partial record JobProcess(int Id, string Started)
         return found;
     }
 
+    /// <summary>The processes that were started with an environment variable. Only Linux has any.</summary>
+    public static IEnumerable<JobProcess> WithVariable(string name, string value)
+    {
+        if (!OperatingSystem.IsLinux())
+            return [];
+        return AllIds().Where(HasVariable).Select(Find).OfType<JobProcess>();
+
+        bool HasVariable(int id) => Read(id, "environ").Split('\0').Contains($"{name}={value}");
+    }
+
     /// <summary>Sends a signal. Windows has none, and tells all processes of a console itself.</summary>
     public void Signal(int number)
     {
@@ -81,16 +91,22 @@ internal sealed partial record JobProcess(int Id, string Started)
 
     private static string[]? StatusOf(int id)
     {
+        var text = Read(id, "stat");
+        // The name stands in parentheses, and may contain anything.
+        var fields = text[(text.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return fields.Length > StartField ? fields : null;
+    }
+
+    /// <returns>An empty text if the process has ended, or if this user may not read the file.</returns>
+    private static string Read(int id, string file)
+    {
         try
         {
-            var text = File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{id}/stat"));
-            // The name stands in parentheses, and may contain anything.
-            var fields = text[(text.LastIndexOf(')') + 1)..].Split(' ', StringSplitOptions.RemoveEmptyEntries);
-            return fields.Length > StartField ? fields : null;
+            return File.ReadAllText(string.Create(CultureInfo.InvariantCulture, $"/proc/{id}/{file}"));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return null;
+            return "";
         }
     }
 

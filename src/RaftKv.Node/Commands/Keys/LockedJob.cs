@@ -44,15 +44,16 @@ internal sealed class LockedJob
         cancellationToken.ThrowIfCancellationRequested();
         if (!held.IsHeld)
             return ExitCode.Failed;
-        using var main = Start(words, held.Token);
+        using var main = Start(words, held.Token, guard);
         await new LockedJob(main, guard).WaitAsync(signals, held.Lost);
         return main.ExitCode;
     }
 
-    private static Process Start(string[] words, long token)
+    private static Process Start(string[] words, long token, JobGuard guard)
     {
         var start = new ProcessStartInfo(words[0], words[1..]);
         start.Environment["FENCING_TOKEN"] = $"{token}";
+        guard.Mark(start);
         // The program must not inherit the settings that this process has made for itself.
         start.Environment.Remove("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS");
         PrivateFiles.EndForWholeProcess();
