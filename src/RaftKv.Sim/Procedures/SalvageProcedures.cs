@@ -59,26 +59,21 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         // The Clerks create their users only once, so the operator heeds the warning.
         if (site.Clerks?.Store.Users is not null && !hasAuthentication)
             return GoOn(node, intact);
-        var attempts = 0;
-        site.Insist("recover", () =>
-        {
-            attempts++;
-            // Each attempt may move the revision, and the model of etcd must know by how much.
-            return etcd is null
-                ? site.Attempt(node, 40, platform => CompleteAsync(node, platform))
-                : site.Offline(node, platform => CompleteAsync(node, platform)) is null;
-        });
+        var starts = new List<LogIndex>();
+        site.Insist("recover", () => site.Attempt(node, 40, platform => CompleteAsync(node, platform, starts)));
+        // An attempt that starts from the snapshot of an interrupted one moves the revision once more.
+        var bump = StoreBackup.DefaultRevisionBump * starts.Distinct().Count(start => start <= starts[^1]);
         Promise.Repair.Require(
             node.Files.Names.Except(node.Files.DataNames).Any(name => node.Files.Read(name).SequenceEqual(damaged)),
             $"`recover` leaves no copy of {lost.File} on {node.Address}");
         if (judged is not null)
-            etcd!.BeginHistory(judged, ReplayedLog.UpTo(step, site.Sizes), StoreBackup.DefaultRevisionBump);
-        Begin(step, node, found, wasRepeated: attempts > 1);
+            etcd!.BeginHistory(judged, ReplayedLog.UpTo(step, site.Sizes), bump);
+        Begin(step, node, found, bump);
         return true;
     }
 
     /// <summary>An interrupted attempt may have made the new cluster. Then the data is no longer damaged.</summary>
-    private static async Task CompleteAsync(Machine node, NodePlatform platform)
+    private static async Task CompleteAsync(Machine node, NodePlatform platform, List<LogIndex> starts)
     {
         try
         {
@@ -88,6 +83,7 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         {
             var salvage = await StoreSalvage.OpenAsync(node.Options, platform.Disk)
                 ?? throw Promise.WholeOrNothing.Broken($"`recover` cannot run again on {node.Address}");
+            starts.Add(salvage.Kept.LastIndex);
             await salvage.CompleteAsync(platform.Entropy);
         }
     }
@@ -140,12 +136,10 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         return true;
     }
 
-    private void Begin(LogStep? step, Machine node, StoreSalvage found, bool wasRepeated)
+    private void Begin(LogStep? step, Machine node, StoreSalvage found, long bump)
     {
         var cluster = site.ReplaceCluster(shards: 0, keepsRevisions: true);
-        // Each attempt may move the revision.
-        cluster.Groups[0].FirstState =
-            new FirstState(step, site.Sizes, StoreBackup.DefaultRevisionBump, found.HighestId) { IsLost = wasRepeated };
+        cluster.Groups[0].FirstState = new FirstState(step, site.Sizes, bump, found.HighestId);
         cluster.Nodes.Add(node);
         site.Serve(node);
         site.Situations.Reach(Situation.LoneMemberSalvaged);

@@ -45,10 +45,11 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
             }),
             shard: null,
             cancellationToken);
-        return await ChangeAsync(
+        await WriteAsync(
             map => map with { Nodes = [.. map.Nodes.Where(node => !node.IsLeaving || !nodes.Contains(node.Id))] },
-            shard: null,
             cancellationToken);
+        // That map moves no shard, so a refusal can only concern another administrator.
+        return await WaitAsync(cancellationToken);
     }
 
     /// <summary>Spreads the shards evenly over the nodes.</summary>
