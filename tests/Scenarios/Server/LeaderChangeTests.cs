@@ -110,7 +110,7 @@ public sealed class LeaderChangeTests
         var transfer = await channel.CallAsync(new TransferRequest(lost), _timeout * 2, default);
 
         Assert.Equal(lost, Assert.Single(status.Reply!.Server!.Followers, each => each.Refusal is not null).Id);
-        Assert.Contains("the leader stays", transfer.Reply?.Detail);
+        Assert.Contains("the leader stays for now", transfer.Reply?.Detail);
     });
 
     [Theory]

@@ -50,6 +50,14 @@ public sealed class TransferOutcomeTests
     });
 
     [Fact]
+    public void A_transfer_to_an_unknown_node_says_so() => Run(async (_, cluster) =>
+    {
+        await using var clerk = cluster.NewClerk();
+
+        await Fails.WithAsync<KvRejectedException>("is not a member", () => clerk.TransferLeadershipAsync(9).AsTask());
+    });
+
+    [Fact]
     public void A_client_of_etcd_learns_that_the_successor_has_lost() => Run(async (_, cluster) =>
     {
         var leader = cluster.Leader;

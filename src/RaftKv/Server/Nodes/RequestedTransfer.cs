@@ -18,13 +18,22 @@ internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId 
     {
         TransferStatus.Done => Judge(await WaitForLeaderAsync()),
         TransferStatus.NotLeader => new Referral(node, replica).To(replica.Raft.Leader),
-        TransferStatus.NoVoter => new KvReply(
-            KvStatus.Rejected,
-            successor == NodeId.None ? "no other member can vote" : $"{successor.Name} cannot vote, so it cannot lead"),
+        TransferStatus.NoVoter => new KvReply(KvStatus.Rejected, WhyNoVoter()),
         TransferStatus.TimedOut => new KvReply(
-            KvStatus.Rejected, "the chosen server did not take over within an election time-out; the leader stays"),
+            KvStatus.Rejected,
+            "the chosen server did not take over within an election time-out; the leader stays for now, "
+            + "but a slow server may still take over"),
         _ => new KvReply(KvStatus.Busy, "a transfer of leadership is already in progress"),
     };
+
+    private string WhyNoVoter()
+    {
+        if (successor == NodeId.None)
+            return "no other member can vote";
+        return replica.Raft.Configuration.Find(successor) is null
+            ? $"{successor.Name} is not a member, so it cannot lead"
+            : $"{successor.Name} cannot vote, so it cannot lead";
+    }
 
     /// <summary>A leader steps down when its successor asks for votes, so the election is still open then.</summary>
     /// <returns>The winner; none if this server does not hear of one in time.</returns>
