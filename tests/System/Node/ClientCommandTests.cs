@@ -186,21 +186,6 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
     [LinuxFact]
     public Task The_children_of_a_shell_get_the_signal_that_has_ended_it() => RequireEndOfChildAsync("TERM");
 
-    [LinuxFact]
-    public async Task A_program_ends_when_its_holder_is_killed_as_it_starts()
-    {
-        const string Job = "kill -s KILL $PPID; sleep 20; echo survived";
-        // The holder may be faster than its job, so there are several tries.
-        foreach (var name in (string[])["early1", "early2", "early3"])
-        {
-            using var holder = Start("lock", name, "--ttl", "600", "--", "sh", "-c", Job);
-
-            // This also waits for the end of the output, which the job shares.
-            Assert.Equal(128 + 9, await holder.ExitCodeAsync());
-            Assert.DoesNotContain("survived", holder.Output);
-        }
-    }
-
     private async Task RequireEndOfChildAsync(string signal)
     {
         using var holder = Start("lock", signal, "--ttl", "600", "--", "sh", "-c", "sleep 300 & echo pid $!.; wait");

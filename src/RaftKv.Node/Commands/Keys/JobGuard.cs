@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
@@ -10,7 +11,7 @@ namespace RaftKv.Node.Commands;
 /// the ids of the job's processes from its input, which the system closes when the first process ends.
 /// </summary>
 /// <remarks>Linux's parent-death signal would not reach the job's own children, and other systems lack it.</remarks>
-internal sealed class JobGuard : IDisposable
+internal sealed partial class JobGuard : IDisposable
 {
     /// <summary>The only argument with which this program runs as a guard.</summary>
     public const string Argument = "--guard-job-of-lock";
@@ -55,6 +56,9 @@ internal sealed class JobGuard : IDisposable
     public static int Run()
     {
         using var ignored = new StopSignals(_ => { });
+        // SIGKILL for the whole group must spare the guard, because a part of the job may have left that group.
+        if (OperatingSystem.IsLinux())
+            _ = SetProcessGroup(0, 0);
         var mark = Guid.NewGuid().ToString("N");
         Console.WriteLine(mark);
         var processes = new List<JobProcess>();
@@ -64,15 +68,15 @@ internal sealed class JobGuard : IDisposable
                 processes.Add(process);
         }
 
-        // The first process may have died after it started the job, but before it sent the id.
-        if (processes.Count == 0)
-            processes.AddRange(JobProcess.WithVariable(MarkVariable, mark));
-        processes.ForEach(process => process.KillWithChildren());
+        JobKiller.Kill(processes.Union(ProcessesWith(mark)));
         return ExitCode.Good;
     }
 
     /// <summary>Marks the environment of a job, so that the guard can find it from its first moment.</summary>
     public void Mark(ProcessStartInfo job) => job.Environment[MarkVariable] = _mark;
+
+    /// <summary>Kills the job from the first process.</summary>
+    public void KillJob(IEnumerable<JobProcess> known) => JobKiller.Kill(known.Union(ProcessesWith(_mark!)));
 
     /// <summary>Tells the guard of a process of the job.</summary>
     public void Add(int processId)
@@ -94,4 +98,14 @@ internal sealed class JobGuard : IDisposable
         _process.WaitForExit();
         _process.Dispose();
     }
+
+    /// <summary>
+    /// Finds a job whose id was not sent yet, and children whose parents have ended. A daemon is meant to outlast the
+    /// job that has started it.
+    /// </summary>
+    private static IEnumerable<JobProcess> ProcessesWith(string mark) =>
+        JobProcess.WithVariable(MarkVariable, mark).Where(process => !process.IsDaemon);
+
+    [LibraryImport("libc", EntryPoint = "setpgid")]
+    private static partial int SetProcessGroup(int process, int group);
 }

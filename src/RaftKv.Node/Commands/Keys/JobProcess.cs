@@ -1,5 +1,3 @@
-using System.ComponentModel;
-using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 
@@ -14,6 +12,7 @@ internal sealed partial record JobProcess(int Id, string Started)
     private const int StateField = 0;
     private const int ParentField = 1;
     private const int GroupField = 2;
+    private const int SessionField = 3;
     private const int TerminalGroupField = 5;
     private const int StartField = 19;
 
@@ -24,6 +23,9 @@ internal sealed partial record JobProcess(int Id, string Started)
 
     /// <summary>Whether the process still runs. Only Linux says no.</summary>
     public bool IsRunning => Find(Id) == this;
+
+    /// <summary>Whether the process has left the session of this program, on Linux.</summary>
+    public bool IsDaemon => StatusOf(Id)?[SessionField] != StatusOf(Environment.ProcessId)?[SessionField];
 
     /// <returns><see langword="null"/> if Linux says that the process has ended.</returns>
     public static JobProcess? Find(int id)
@@ -69,20 +71,6 @@ internal sealed partial record JobProcess(int Id, string Started)
     {
         if (!OperatingSystem.IsWindows() && IsRunning)
             _ = SendSignal(Id, number);
-    }
-
-    public void KillWithChildren()
-    {
-        try
-        {
-            using var process = Process.GetProcessById(Id);
-            if (IsRunning)
-                process.Kill(entireProcessTree: true);
-        }
-        catch (Exception failure) when (failure is ArgumentException or Win32Exception or AggregateException)
-        {
-            // It has ended, or belongs to another user.
-        }
     }
 
     private static IEnumerable<int> AllIds() => Directory.EnumerateDirectories("/proc")

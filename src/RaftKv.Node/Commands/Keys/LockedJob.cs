@@ -81,8 +81,8 @@ internal sealed class LockedJob
                 signal = signals.WaitToReadAsync(lost).AsTask();
         }
 
-        foreach (var process in _processes)
-            process.KillWithChildren();
+        if (lost.IsCancellationRequested)
+            _guard.KillJob(_processes);
         await exit;
     }
 
