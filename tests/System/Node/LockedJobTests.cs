@@ -1,4 +1,3 @@
-using RaftKv.KeyValue;
 using RaftKv.Node.Startup;
 using Xunit;
 
@@ -45,7 +44,7 @@ public sealed class LockedJobTests(LocalNode node) : IClassFixture<LocalNode>
         await holder.PrintsAsync("begun");
 
         var key = Assert.Single((await node.Clerk.ScanAsync("lost/")).Items);
-        await node.Clerk.ExecuteAsync(KvRequest.RevokeLease(key.Lease));
+        await node.Clerk.RevokeLeaseAsync(key.Lease);
 
         Assert.Equal(1, await holder.ExitCodeAsync());
         Assert.DoesNotContain("survived", holder.Output);

@@ -4,9 +4,7 @@ using System.Diagnostics;
 namespace RaftKv.Node.Commands;
 
 /// <summary>Kills the job of <c>client lock</c>, before the next owner of the lock begins.</summary>
-/// <remarks>
-/// On Linux, the runtime reads all processes once for each one that it kills. A hundred children take it seconds.
-/// </remarks>
+/// <remarks>On Linux, the runtime needs seconds to kill a tree of a hundred processes.</remarks>
 internal static class JobKiller
 {
     private const int KillSignal = 9;
@@ -37,7 +35,7 @@ internal static class JobKiller
             found = [.. JobProcess.DescendantsOf(stopped).Except(stopped)];
         }
 
-        return stopped;
+        return [.. stopped, .. found];
     }
 
     private static void KillThroughRuntime(JobProcess ancestor)
