@@ -21,6 +21,8 @@ public sealed class SavedScheduleTests
         { "8a6ae6b", "class" },
         { "dd800ef", "consensus" }, { "dd800ef", "etcd" }, { "dd800ef", "operations" }, { "dd800ef", "operator" },
         { "dd800ef", "class" },
+        { "38d721e", "consensus" }, { "38d721e", "etcd" }, { "38d721e", "operations" }, { "38d721e", "operator" },
+        { "38d721e", "class" },
     };
 
     [Theory]

@@ -47,6 +47,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("19f6340")]
     [InlineData("8a6ae6b")]
     [InlineData("dd800ef")]
+    [InlineData("38d721e")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -94,6 +95,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("8a6ae6b", true)]
     [InlineData("dd800ef", false)]
     [InlineData("dd800ef", true)]
+    [InlineData("38d721e", false)]
+    [InlineData("38d721e", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
