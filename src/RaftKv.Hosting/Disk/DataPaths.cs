@@ -61,7 +61,16 @@ internal sealed record DataPaths(string Data, string Log)
     }
 
     /// <summary>Whether a directory has segments of a log.</summary>
-    public static bool HasSegments(string directory) => Has(directory, SegmentPattern);
+    public static bool HasSegments(string directory) => OwnIn(directory, SegmentPattern).Any();
+
+    /// <summary>Whether a directory has segments or snapshots.</summary>
+    public static bool HasData(string directory) =>
+        HasSegments(directory) || OwnIn(directory, $"{SnapshotHeader.Prefix}*").Any();
+
+    /// <summary>The paths of the <see cref="OwnFiles"/> that match a pattern.</summary>
+    public static IEnumerable<string> OwnIn(string directory, string pattern) => Directory.Exists(directory)
+        ? Directory.EnumerateFiles(directory, pattern).Where(path => OwnFiles.Include(Path.GetFileName(path)))
+        : [];
 
     /// <summary>The path of a file.</summary>
     public string Of(string name) => Path.Combine(BelongsToLog(name) ? Log : Data, name);
@@ -150,7 +159,7 @@ internal sealed record DataPaths(string Data, string Log)
     /// <returns>The new mark.</returns>
     private static string Claim(string directory, string log)
     {
-        if (HasSegments(directory) || Has(directory, $"{SnapshotHeader.Prefix}*"))
+        if (HasData(directory))
             throw new ForeignStorageException(
                 "--wal-dir",
                 $"the node in {directory} began without it, and keeps its log there. Leave the flag out. If you have "

@@ -11,7 +11,7 @@ internal static class DirectoryCopies
     /// <exception cref="IOException">The copy lacks something that the original has.</exception>
     public static void RequireWholeLog(string copy, string original)
     {
-        foreach (var segment in Directory.EnumerateFiles(original, DataPaths.SegmentPattern))
+        foreach (var segment in DataPaths.OwnIn(original, DataPaths.SegmentPattern))
         {
             var name = Path.GetFileName(segment);
             if (!BeginsWith(Path.Combine(copy, name), segment))

@@ -11,7 +11,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     /// <summary>The name of the file that locks the directory.</summary>
     public const string LockFileName = "lock";
 
-    /// <summary>A starting node deletes files with this suffix.</summary>
+    /// <summary>A starting node deletes its own files with this suffix.</summary>
     private const string TemporaryFileSuffix = ".tmp";
 
     private readonly DataPaths _paths;
@@ -61,7 +61,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
             PrivateFiles.CreateDirectory(directory);
             held = PrivateFiles.Open(Path.Combine(directory, LockFileName), FileShare.None);
             UnixFile.Lock(held.SafeFileHandle, held.Name);
-            PrivateFiles.Restrict(directory);
+            PrivateFiles.Restrict(directory, OwnFiles.Include);
             return held;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

@@ -100,7 +100,9 @@ internal static partial class PrivateFiles
     }
 
     /// <summary>Makes a directory and its files private. Earlier versions left them readable for everybody.</summary>
-    public static void Restrict(string directory)
+    /// <param name="directory">The directory.</param>
+    /// <param name="isOwn">Selects the files by their names. The target of a link stays as it is.</param>
+    public static void Restrict(string directory, Func<string, bool> isOwn)
     {
         if (OperatingSystem.IsWindows())
         {
@@ -110,7 +112,10 @@ internal static partial class PrivateFiles
 
         Restrict(directory, OfDirectory);
         foreach (var file in Directory.EnumerateFiles(directory))
-            Restrict(file, OfFile);
+        {
+            if (isOwn(Path.GetFileName(file)) && !File.GetAttributes(file).HasFlag(FileAttributes.ReparsePoint))
+                Restrict(file, OfFile);
+        }
     }
 
     [UnsupportedOSPlatform("windows")]

@@ -219,7 +219,7 @@ internal sealed class ClusterDirectory(string clusterId, string directory)
             try
             {
                 PrivateFiles.CreateDirectory(NodeDirectory(node.Id));
-                PrivateFiles.Restrict(NodeDirectory(node.Id));
+                PrivateFiles.Restrict(NodeDirectory(node.Id), name => name == Path.GetFileName(ConfigFile(node.Id)));
                 var (file, json) = (ConfigFile(node.Id), NodeOptionsLoader.ToJson(node));
                 // A file that says the same keeps its comments.
                 if (!File.Exists(file) || NodeOptionsLoader.ToJson(NodeOptionsLoader.FromJson(file)) != json)

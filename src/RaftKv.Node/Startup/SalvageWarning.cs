@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Users;
+using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 
 namespace RaftKv.Node.Startup;
@@ -15,7 +16,7 @@ internal static class SalvageWarning
     public static void LogIfSalvaged(string directory, UserRules users, ILogger log)
     {
         const string Pattern = $"{StoreSalvage.DamagedPrefix}*";
-        if (!Directory.EnumerateFiles(directory, Pattern).Any())
+        if (!DataPaths.OwnIn(directory, Pattern).Any())
             return;
         IDisposable? waiting = null;
         waiting = users.OnChange(() =>

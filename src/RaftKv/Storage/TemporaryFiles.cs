@@ -10,12 +10,12 @@ internal static class TemporaryFiles
 {
     public const string Suffix = ".tmp";
 
-    /// <summary>Deletes the temporary files that a crash has left.</summary>
+    /// <summary>Deletes the temporary files that a crash has left, if they are <see cref="OwnFiles"/>.</summary>
     public static async Task DeleteAsync(IDisk disk, IReadOnlyList<string> names)
     {
         foreach (var name in names)
         {
-            if (name.EndsWith(Suffix, StringComparison.Ordinal))
+            if (name.EndsWith(Suffix, StringComparison.Ordinal) && OwnFiles.Include(name))
                 await disk.DeleteAsync(name);
         }
     }

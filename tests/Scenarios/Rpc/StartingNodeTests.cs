@@ -22,12 +22,12 @@ public sealed class StartingNodeTests : IDisposable
     public async Task The_start_progress_ignores_temporary_files()
     {
         var disk = new MeteredDisk(_disk);
-        using (var file = await disk.OpenAsync("log"))
+        using (var file = await disk.OpenAsync("wal-0000000000000001.log"))
             file.SetLength(3000);
         using (var leftover = await disk.OpenAsync("half.tmp"))
             leftover.SetLength(500);
         await disk.MeasureAsync(await disk.ListAsync());
-        using (var file = await disk.OpenAsync("log"))
+        using (var file = await disk.OpenAsync("wal-0000000000000001.log"))
             await file.ReadAsync(0, new byte[1000]);
 
         Assert.Equal((1000, 3000), (disk.BytesRead, disk.BytesToRead));

@@ -18,7 +18,7 @@ internal static class MemberStart
         var (plan, server) = (options.Plan!, options.Server);
         var names = await platform.Disk.ListAsync();
         // An interrupted founding begins again. Only a restore writes a snapshot, and no empty store may replace it.
-        if (names.Any(name => name.StartsWith(SnapshotHeader.Prefix, StringComparison.Ordinal)))
+        if (names.Where(OwnFiles.Include).Any(name => name.StartsWith(SnapshotHeader.Prefix, StringComparison.Ordinal)))
             NewStorage.RequireFinished(names);
         if (NewStorage.HasData(names))
         {

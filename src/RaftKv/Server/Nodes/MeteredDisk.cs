@@ -27,7 +27,7 @@ internal sealed class MeteredDisk(IDisk disk) : IDisk
     {
         foreach (var name in names)
         {
-            if (name.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal))
+            if (!NewStorage.IsData(name) && !FirstReleaseSnapshotFile.IsName(name))
                 continue;
             using var file = await disk.OpenAsync(name);
             BytesToRead += file.Length;

@@ -8,7 +8,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class DiskProbe(IDisk disk) : IDisposable
 {
-    /// <summary>The next start deletes files with this extension.</summary>
+    /// <summary>The next start deletes this file.</summary>
     public const string FileName = "probe.tmp";
 
     private readonly byte[] _byte = [0];
