@@ -89,13 +89,13 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
         FileDiskFile? file = null;
-        await _thread.RunAsync(
+        await ChangeAsync(
             () => file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles));
         return file!;
     }
 
     /// <inheritdoc/>
-    public ValueTask RenameAsync(string from, string to) => _thread.RunAsync(() =>
+    public ValueTask RenameAsync(string from, string to) => ChangeAsync(() =>
     {
         if (IsSegment(to))
             BeginStage();
@@ -111,7 +111,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     public async ValueTask DeleteAsync(string name)
     {
         var freed = Task.CompletedTask;
-        await _thread.RunAsync(() => freed = LargeFile.Delete(PathOf(name), Delete, Freeing));
+        await ChangeAsync(() => freed = LargeFile.Delete(PathOf(name), Delete, Freeing));
         await freed;
 
         void Delete()
@@ -175,6 +175,18 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
 
     private static bool IsSegment(string name) => SegmentHeader.TryParseName(name, out _);
 
+    private static bool IsInPlace(FileStream? held) =>
+        held is null || (File.Exists(held.Name) && !OpenFiles.IsReplaced(held.Name, held.SafeFileHandle));
+
+    /// <summary>Runs an operation that may change a directory, unless another one has taken its path.</summary>
+    private ValueTask ChangeAsync(Action operation) => _thread.RunAsync(() =>
+    {
+        _data.RequireInPlace();
+        if (_paths.IsSplit)
+            _log.RequireInPlace();
+        operation();
+    });
+
     /// <summary>
     /// Advances the stage once: before the log gets anything new, or when the node has started. So a start that fails,
     /// as with half a copy of either directory, outdates no other copy.
@@ -191,7 +203,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     {
         try
         {
-            if (_hasBegunStage && _paths.Stage is { Fits: true } stage)
+            // Two emptied directories fit each other, too.
+            if (_hasBegunStage && _paths.Stage is { Fits: true } stage && IsInPlace(_lock) && IsInPlace(_logLock))
                 stage.Advance();
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)

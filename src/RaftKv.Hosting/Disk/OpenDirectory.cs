@@ -29,5 +29,12 @@ internal sealed class OpenDirectory(string path) : IDisposable
         }
     }
 
+    /// <exception cref="IOException">The path leads to another directory by now.</exception>
+    public void RequireInPlace()
+    {
+        if (_handle is not null && OpenFiles.IsReplaced(path, _handle))
+            throw new IOException($"Another directory has replaced {path} since the start, and stays as it is.");
+    }
+
     public void Dispose() => _handle?.Dispose();
 }

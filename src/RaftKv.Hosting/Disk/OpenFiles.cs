@@ -25,11 +25,13 @@ internal sealed class OpenFiles
     public void Remove(string path) => _files.RemoveAll(file => file.Path == path);
 
     /// <summary>Whether a path certainly leads to another file than the open one. This works on Linux only.</summary>
-    public bool IsReplaced(string path) =>
-        OperatingSystem.IsLinux() && _files.Exists(file => file.Path == path && IsReplaced(path, file.Handle));
+    public bool IsReplaced(string path) => _files.Exists(file => file.Path == path && IsReplaced(path, file.Handle));
 
-    private static bool IsReplaced(string path, SafeFileHandle handle)
+    /// <inheritdoc cref="IsReplaced(string)"/>
+    public static bool IsReplaced(string path, SafeFileHandle handle)
     {
+        if (!OperatingSystem.IsLinux())
+            return false;
         try
         {
             // The simulator of programs has no such links, so it never meets statx, which it forbids.

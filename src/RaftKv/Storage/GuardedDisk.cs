@@ -34,6 +34,9 @@ internal sealed class GuardedDisk(IDisk disk, Action<LostFileException> lost) : 
 
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
+        // Each new file begins under such a name, and none may appear in a directory that somebody has emptied.
+        if (name.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal))
+            await CheckAsync();
         var file = await RunAsync(() => disk.OpenAsync(name));
         // Opening a lost file creates an empty one, whose length must not count.
         if (!NewStorage.IsData(name) || !_files.ContainsKey(name))
