@@ -98,6 +98,7 @@ internal sealed class NodeHost : IDisposable
             throw new UsageException(problem);
         if (options.PlaintextProblem() is { } exposed)
             throw new UsageException(exposed);
+        MemberNote.RequireDataBeside(directory);
         if (!joins)
             RequireData(directory);
         settings?.CreateFiles();
@@ -218,8 +219,8 @@ internal sealed class NodeHost : IDisposable
                 SalvageWarning.LogIfSalvaged(_options.DataDirectory, users, log);
             }
 
-            if (_settings is not null && EtcdDirectory.KeepEtcdOut(_options.DataDirectory) is { } unguarded)
-                NodeLog.Remark(log, unguarded);
+            if (MemberNote.Delete(_options.DataDirectory) is { } undeleted)
+                NodeLog.Remark(log, undeleted);
             Inform(server.Node.Health);
             if (_settings?.Plan.AdvertisedAddress is { } advertised)
                 FollowMove(server, advertised);

@@ -71,20 +71,30 @@ public sealed class SilenceTests : IDisposable
         await salvaged.PrintsAsync("Authentication is OFF");
     }
 
-    [EtcdFact]
-    public async Task Etcd_does_not_start_in_the_directory_wherever_the_log_is()
+    [Theory]
+    [InlineData("member")]
+    [InlineData("member/snap")]
+    public async Task The_note_of_an_older_release_is_refused_without_data_and_deleted_beside_it(string name)
     {
-        foreach (var log in (string[][])[[], [$"--wal-dir={Data}/member/wal"]])
+        const string Note =
+            "This directory has the data of RaftKv. This file keeps etcd from serving an empty store here.\n"
+            + "To go back to etcd, save a snapshot, move the whole directory away, and restore the snapshot.\n";
+        var path = Path.Combine(Data, name);
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        await File.WriteAllTextAsync(path, Note);
+        using (var copy = new ProgramProcess(["etcd", .. Flags]))
         {
-            using (var member = await StartAsync(log))
-                await member.EndAsync();
+            await copy.PrintsAsync("is no backup");
+            Assert.Equal(ExitCode.Usage, await copy.ExitCodeAsync());
+        }
 
-            using var etcd = new ProgramProcess(["etcd"], [.. Flags, .. log]);
-
-            Assert.NotEqual(0, await etcd.ExitCodeAsync());
-            using (var again = await StartAsync(log))
-                await again.EndAsync();
-            Directory.Delete(Data, recursive: true);
+        Assert.Single(Directory.GetFiles(Data, "*", SearchOption.AllDirectories));
+        foreach (var text in (string[])[Note.ToUpperInvariant(), Note])
+        {
+            await File.WriteAllTextAsync(path, text);
+            using var member = await StartAsync();
+            await member.EndAsync();
+            Assert.Equal(text != Note, File.Exists(path));
         }
     }
 

@@ -137,8 +137,6 @@ internal static class SnapshotCommand
                         disablesAuth ? RestoredUsers.DisableAuthentication : null));
             }
 
-            if (founders.HasNotes && EtcdDirectory.KeepEtcdOut(options.DataDirectory) is { } unguarded)
-                await parsed.InvocationConfiguration.Error.WriteLineAsync(unguarded);
             if (disablesAuth)
                 await output.WriteLineAsync(
                     "Authentication is off: every client may do everything until `auth enable`.");

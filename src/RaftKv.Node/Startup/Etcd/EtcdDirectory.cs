@@ -4,15 +4,11 @@ using RaftKv.Storage;
 namespace RaftKv.Node.Startup;
 
 /// <summary>
-/// Keeps etcd and RaftKv out of each other's data directory. They take the same flags, and each would overlook the
-/// other's files and serve an empty store.
+/// Keeps RaftKv out of etcd's data directory. Both take the same flags, so it would overlook etcd's files and serve an
+/// empty store.
 /// </summary>
 internal static class EtcdDirectory
 {
-    private const string Explanation =
-        "This directory has the data of RaftKv. This file keeps etcd from serving an empty store here.\n"
-        + "To go back to etcd, save a snapshot, move the whole directory away, and restore the snapshot.\n";
-
     /// <exception cref="UsageException">The directory has the data of etcd.</exception>
     public static void RequireNoDataOfEtcd(string directory)
     {
@@ -29,26 +25,6 @@ internal static class EtcdDirectory
             return;
         var hasOwnData = File.Exists(Path.Combine(directory, LayoutFile.Name)) || DataPaths.HasSegments(directory);
         throw new UsageException(hasOwnData ? AdviceForBoth(directory, ofEtcd) : AdviceForMove(directory));
-    }
-
-    /// <summary>Puts a plain file where etcd needs a directory.</summary>
-    /// <returns>A warning if that fails; otherwise <see langword="null"/>.</returns>
-    public static string? KeepEtcdOut(string directory)
-    {
-        var path = Path.Combine(directory, "member");
-        // --wal-dir may lie below that name.
-        if (Directory.Exists(path))
-            path = Path.Combine(path, "snap");
-        try
-        {
-            if (!File.Exists(path))
-                PrivateFiles.Replace(path, Explanation);
-            return null;
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            return $"Cannot write {path}, which keeps etcd from serving an empty store here: {failure.Message}";
-        }
     }
 
     private static string[] AdviceForBoth(string directory, string[] ofEtcd) =>
