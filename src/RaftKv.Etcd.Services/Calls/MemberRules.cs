@@ -70,10 +70,9 @@ internal sealed class MemberRules(Store store, KvServerOptions node, UserRules u
     }
 
     /// <summary>Asks the others whether they have removed this member while it was down or cut off.</summary>
+    /// <remarks>A node that waits to be added knows no others.</remarks>
     public async Task<bool> IsRemovedAsync()
     {
-        if (!Apply)
-            return false;
         var self = Raft.Id;
         var others = Raft.Configuration.Members.Where(member => member.Id != self).Select(member => member.Address);
         var answers = await AskAsync([.. others]);

@@ -65,9 +65,11 @@ public sealed class MemberLifeTests
     });
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_member_that_no_leader_calls_ends_only_if_it_was_removed(bool isRemoved) =>
+    [InlineData(false, true)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    public void A_member_that_no_leader_calls_ends_only_if_it_was_removed(bool isRemoved, bool hasEtcdFlags) =>
         Run(started: 3, async (rig, lab, nodes) =>
         {
             await nodes[2].StopAsync();
@@ -80,7 +82,7 @@ public sealed class MemberLifeTests
 
             var node = await StartAsync(lab, 3);
             var hasher = new QuickHasher(rig.Platform, () => 0);
-            var limits = new EtcdLimits { HasEtcdFlags = true };
+            var limits = new EtcdLimits { HasEtcdFlags = hasEtcdFlags };
             using var services = new EtcdServices(node.Server, node.Options, rig.Platform, limits, hasher);
             var removals = 0;
             services.Removed += () => removals++;
@@ -108,6 +110,22 @@ public sealed class MemberLifeTests
         await rig.SleepAsync(_timeout * 2);
 
         Assert.Equal(isCommitted, state.Ended.IsCancellationRequested);
+    });
+
+    [Fact]
+    public void A_node_that_waits_to_be_added_is_not_removed() => Rig.Run(async rig =>
+    {
+        var options = new LabCluster(rig, 3).OptionsOf(3);
+        options = options with { Replica = options.Replica with { FirstStart = FirstStart.Joins } };
+        using var server = await KvServer.StartAsync(options, rig.Platform);
+        var hasher = new QuickHasher(rig.Platform, () => 0);
+        using var services = new EtcdServices(server, options, rig.Platform, new EtcdLimits(), hasher);
+        var removals = 0;
+        services.Removed += () => removals++;
+
+        await rig.SleepAsync(options.Replica.Raft.ElectionTimeout * 10);
+
+        Assert.Equal(0, removals);
     });
 
     private static Task<StoreNode> StartAsync(LabCluster lab, int id) =>
