@@ -27,6 +27,9 @@ public sealed class ClerkLock : IAsyncDisposable
     /// </summary>
     public CancellationToken Lost => _lease.Lost;
 
+    /// <inheritdoc cref="KeptLease.TimeToStop"/>
+    internal TimeSpan TimeToStop => _lease.TimeToStop;
+
     /// <summary>Releases the lock. If no server answers soon, others get it when its time is over.</summary>
     public ValueTask DisposeAsync() => new(_lease.RevokeAsync());
 

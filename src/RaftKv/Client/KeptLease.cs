@@ -16,6 +16,7 @@ internal sealed class KeptLease
     private readonly CancellationTokenSource _lost = new();
     private bool _hasEnded;
     private long _until;
+    private long _stopBy;
 
     // While the lease belongs to a waiter for a lock: the permits for its requests, and the one for its renewal.
     private Permits? _waiterPermits;
@@ -39,6 +40,12 @@ internal sealed class KeptLease
     /// is left: the owner's clock may be slower than the leader's, and its work needs time to stop.
     /// </summary>
     public bool IsAlive => _time.GetTimestamp() < Volatile.Read(ref _until);
+
+    /// <summary>
+    /// How long the owner's work may still take to stop; zero if the lease may have ended. Any thread may ask. The last
+    /// tenth of the time is left for the clocks, and for ending that work by force.
+    /// </summary>
+    public TimeSpan TimeToStop => Deadline.Until(_time, Volatile.Read(ref _stopBy));
 
     /// <summary>Canceled when the lease ends without its owner's consent.</summary>
     public CancellationToken Lost => _lost.Token;
@@ -111,6 +118,8 @@ internal sealed class KeptLease
                 isKnown = await _clerk.KeepLeaseAsync(Id, Ended) is not null;
                 if (isKnown)
                     Extend(asked);
+                else
+                    Volatile.Write(ref _stopBy, asked);
             }
             catch (ClerkException)
             {
@@ -130,6 +139,7 @@ internal sealed class KeptLease
         if (_hasEnded)
             return;
         Volatile.Write(ref _until, asked + Part(4, 5));
+        Volatile.Write(ref _stopBy, asked + Part(9, 10));
         _timer.Change(Deadline.Until(_time, _until), Timeout.InfiniteTimeSpan);
     }
 

@@ -40,13 +40,36 @@ public sealed class LockedJobTests(LocalNode node) : IClassFixture<LocalNode>
     [LinuxFact]
     public async Task A_child_without_a_parent_ends_when_the_lock_is_lost()
     {
-        using var holder = Start("lost", $"({Work} &); echo begun; sleep 30", ttl: 15);
+        const string Job = $"trap 'echo survived' TERM; ({Work} &); echo begun; sleep 30 & wait";
+        using var holder = Start("lost", Job, ttl: 15);
         await holder.PrintsAsync("begun");
 
         var key = Assert.Single((await node.Clerk.ScanAsync("lost/")).Items);
         await node.Clerk.RevokeLeaseAsync(key.Lease);
 
         Assert.Equal(1, await holder.ExitCodeAsync());
+        Assert.DoesNotContain("survived", holder.Output);
+    }
+
+    [LinuxFact]
+    public async Task A_job_cleans_up_while_its_lease_lives_and_a_child_that_stays_is_killed()
+    {
+        const string Child = "env -u LOCK_GUARD sh -c 'trap \"\" TERM; echo begun; sleep 40; echo survived'";
+        using var holder = Start("silent", $"trap 'echo cleaned; exit' TERM; {Child} & wait", ttl: 15);
+        await holder.PrintsAsync("begun");
+
+        await node.StopAsync();
+        try
+        {
+            await holder.PrintsAsync("is lost");
+        }
+        finally
+        {
+            node.Start();
+        }
+
+        Assert.Equal(1, await holder.ExitCodeAsync());
+        Assert.Contains("cleaned", holder.Output);
         Assert.DoesNotContain("survived", holder.Output);
     }
 

@@ -45,7 +45,7 @@ internal sealed class LockedJob
         if (!held.IsHeld)
             return ExitCode.Failed;
         using var main = Start(words, held.Token, guard);
-        await new LockedJob(main, guard).WaitAsync(signals, held.Lost);
+        await new LockedJob(main, guard).WaitAsync(signals, held);
         return main.ExitCode;
     }
 
@@ -67,8 +67,9 @@ internal sealed class LockedJob
         }
     }
 
-    private async Task WaitAsync(ChannelReader<int> signals, CancellationToken lost)
+    private async Task WaitAsync(ChannelReader<int> signals, ClerkLock held)
     {
+        var lost = held.Lost;
         var exit = _main.WaitForExitAsync(CancellationToken.None);
         var signal = signals.WaitToReadAsync(lost).AsTask();
         while (!lost.IsCancellationRequested && !HasEnded())
@@ -82,8 +83,25 @@ internal sealed class LockedJob
         }
 
         if (lost.IsCancellationRequested)
-            _guard.KillJob(_processes);
+            End(held);
         await exit;
+    }
+
+    /// <summary>
+    /// Lets the job clean up while the lease surely lives, and kills what is left. Only Linux finds the children of a
+    /// process that has died of SIGTERM.
+    /// </summary>
+    private void End(ClerkLock held)
+    {
+        if (OperatingSystem.IsLinux() && held.TimeToStop > TimeSpan.Zero)
+        {
+            PassOn(StopSignals.Terminate);
+            // A timer would wait for the thread pool, and the kill must not be late.
+            while (!HasEnded() && held.TimeToStop > _pollInterval)
+                Thread.Sleep(_pollInterval);
+        }
+
+        _guard.KillJob(_processes);
     }
 
     private void PassOn(int signal)
