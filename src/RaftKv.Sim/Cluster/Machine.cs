@@ -314,9 +314,14 @@ internal sealed class Machine
         catch (IOException refusal)
             when (!IsPassing(refusal, isAlone: others.SequenceEqual([this])) && Refused is not null)
         {
-            RefusedAt = _world.Now;
-            Refused(refusal);
+            Refuse(refusal);
         }
+    }
+
+    private void Refuse(IOException refusal)
+    {
+        RefusedAt = _world.Now;
+        Refused!(refusal);
     }
 
     /// <summary>Whether the disk had an error, or no majority has helped with a repair.</summary>
@@ -329,6 +334,13 @@ internal sealed class Machine
     {
         if (loop.IsStopped)
             return;
+        // A founder may learn only from its first leader that it has run before.
+        if (failure is MissingStorageException refusal && Refused is not null)
+        {
+            Refuse(refusal);
+            return;
+        }
+
         // Only a start may need to delete a file at once.
         if (IsPassing(failure) && !(Node is not null && IsRefusedDeletion(failure)))
             Exit(failure.Message);

@@ -54,6 +54,8 @@ internal sealed partial class StoreNode(
         var ofServer = options.Server with { NodesReturn = shards > 0, KeepsIncarnation = true };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
+        if (options.Plan is not null)
+            server.Node.MayEnterLate = new LateFounder(server, options.Server, options.Plan).MayHear;
         server.Node.Health.Configured = options.Members;
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
         options.Started?.Invoke(server);

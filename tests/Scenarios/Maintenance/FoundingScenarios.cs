@@ -63,18 +63,7 @@ public sealed class FoundingScenarios
     public void Founders_without_data_listen_for_a_leader_that_their_flags_do_not_name() => Run(lab =>
     {
         var founders = Found(lab, 2);
-        Machine[] later = [.. Enumerable.Range(3, 3).Select(lab.NewMachine)];
-        foreach (var node in later)
-        {
-            node.Serve(joins: true);
-            lab.Ask(founders, async clerk =>
-            {
-                await clerk.ChangeMembersAsync([new(MemberChangeKind.AddLearner, node.Member.Id, node.Address)]);
-                await clerk.ChangeMembersAsync([new(MemberChangeKind.Promote, node.Member.Id)]);
-            });
-        }
-
-        lab.Sleep(1);
+        AddThree(lab, founders);
         Stop(founders);
         lab.Sleep(8);
         var refusals = new List<IOException>();
@@ -87,6 +76,59 @@ public sealed class FoundingScenarios
 
         lab.Await("the decisions", () => refusals.Count == 2 || founders.Any(node => node.Node is not null));
         Assert.Equal(2, refusals.Count(refusal => refusal.Message.Contains("the cluster knows that it has run")));
+    });
+
+    [Fact]
+    public void A_founder_that_has_founded_again_does_not_return_to_its_old_cluster() => Run(lab =>
+    {
+        var founders = Found(lab, 2);
+        var later = AddThree(lab, founders);
+        Stop([.. founders, .. later]);
+        foreach (var wiped in founders)
+        {
+            wiped.Directory = "empty";
+            wiped.Start(0, joins: false, []);
+        }
+
+        lab.Await("the second founding", () => founders[0].Node is not null);
+        Stop(founders);
+        Serve(later);
+
+        for (var start = 0; start < 2; start++)
+        {
+            IOException? refusal = null;
+            founders[0].Start(0, joins: false, [], reason => refusal = reason);
+            lab.Sleep(5);
+            Assert.Contains("the cluster knows that it has run", refusal?.Message);
+            Assert.Equal(Term.Zero, founders[0].Server!.Replica.Raft.Term);
+        }
+    });
+
+    [Fact]
+    public void A_founder_that_the_leader_reaches_late_is_not_taken_for_one_that_has_run() => Run(lab =>
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
+        foreach (var node in nodes)
+        {
+            GiveFlags(node, nodes);
+            node.Start(0, joins: false, []);
+        }
+
+        lab.Await("the founding", () => nodes[2].Node is not null);
+        nodes[2].Stop();
+        lab.PutAll(nodes[..2], "value");
+        var reachable = nodes[2].Configure;
+        nodes[2].Configure = options =>
+            reachable(options with { Server = options.Server with { ListenAddress = $"{nodes[2].Address}:9" } });
+        nodes[2].Serve();
+        lab.Sleep(2);
+        Assert.Equal(LogIndex.Zero, nodes[2].Server!.Replica.Applied);
+        nodes[2].Configure = reachable;
+
+        nodes[2].Serve();
+
+        lab.Sleep(3);
+        Assert.Equal(Keys, nodes[2].Server!.StateMachine.KeyCount);
     });
 
     [Fact]
@@ -165,6 +207,15 @@ public sealed class FoundingScenarios
 
         Assert.Null(nodes[0].TryServe());
     });
+
+    private static Machine[] AddThree(OperatorLab lab, Machine[] founders)
+    {
+        Machine[] later = [.. Enumerable.Range(3, 3).Select(lab.NewMachine)];
+        foreach (var node in later)
+            lab.Add(founders, node, node.Id);
+        lab.Sleep(1);
+        return later;
+    }
 
     private static Machine[] Found(OperatorLab lab, int count)
     {

@@ -96,9 +96,10 @@ internal sealed partial class MemberPublisher : IDisposable
             if (_plan.Addresses.AreInDoubt)
                 await AskForAddressesAsync(calls);
             var self = Raft.Configuration.Find(Raft.Id);
-            if (self is { } member && member.Note != _note)
+            var isTooEarly = LateFounder.IsNewFounder(self) && !_node.HasEnteredCluster;
+            if (self is { } member && member.Note != _note && !isTooEarly)
                 await PublishAsync(calls, member);
-            var isCheap = self is null || Raft.Configuration.Members.Count == 1;
+            var isCheap = isTooEarly || self is null || Raft.Configuration.Members.Count == 1;
             var timeout = _options.Replica.Raft.ElectionTimeout;
             await Task.Delay(isCheap && IsNew ? _pollInterval : timeout * _timeoutsToWait, Platform.Time);
         }

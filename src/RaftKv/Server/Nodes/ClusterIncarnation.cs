@@ -87,6 +87,17 @@ internal sealed partial class ClusterIncarnation
     public IncarnationStamp Stamp =>
         Id != 0 ? IncarnationStamp.Bound(Id) : IncarnationStamp.Proposed(_proposals.Find().Incarnation);
 
+    /// <summary>Whether the node has only what a founding or a restore writes, and perhaps a proposal.</summary>
+    public bool IsUndecided => Id == 0 && _raft.Snapshot.Index <= _origin
+        && (_raft.LastIndex <= _origin || _proposals.Find().Incarnation != 0);
+
+    /// <summary>Whether no crash can make the node <see cref="IsUndecided"/> again.</summary>
+    public bool IsDecidedDurably => !IsUndecided && !_isSaving;
+
+    /// <summary>Whether a sender's cluster has begun without this node's present data.</summary>
+    public bool HasBegunWithoutNode(IncarnationStamp sender) =>
+        IsUndecided && sender is { IsBound: true, Incarnation: not 0 } && sender.Incarnation != Stamp.Incarnation;
+
     /// <summary>
     /// Whether the node has nothing but a restored backup. It then elects no node that has an incarnation already,
     /// because that node may have missed this restore, and would undo it.

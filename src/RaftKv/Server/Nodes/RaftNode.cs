@@ -92,6 +92,12 @@ public sealed class RaftNode : IDisposable
     /// <summary>See <see cref="ClusterIncarnation.Id"/>.</summary>
     internal ulong Incarnation => _incarnation?.Id ?? 0;
 
+    /// <inheritdoc cref="ClusterIncarnation.IsDecidedDurably"/>
+    internal bool HasEnteredCluster => _incarnation?.IsDecidedDurably ?? true;
+
+    /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
+    internal Func<Hello, ulong, bool> MayEnterLate { get; set; } = static (_, _) => true;
+
     internal RaftNodeOptions Options => _options;
 
     internal MemoryAccount Memory { get; }
@@ -348,6 +354,12 @@ public sealed class RaftNode : IDisposable
     {
         if (!_identity.Admit(sender.Founding))
             return null;
+        if (_incarnation?.HasBegunWithoutNode(stamp) == true && !MayEnterLate(sender, stamp.Incarnation))
+        {
+            Find(group)?.Raft.NoteRefused(message, "the sender's cluster may know this member with other data");
+            return null;
+        }
+
         var verdict = _incarnation?.Judge(group, message, stamp) ?? IncarnationVerdict.Pass;
         if (verdict != IncarnationVerdict.Pass)
         {
