@@ -59,7 +59,7 @@ public abstract class Scenario
 
     /// <summary>The schedule that a sweep runs for a seed.</summary>
     internal Schedule ScheduleOf(ulong seed) =>
-        new(this, seed, DrawSettings(new Decisions(seed).Stream(Concern.Configuration)));
+        new(this, seed, DrawSettings(new Decisions(seed).Stream(Lanes.Settings)));
 
     /// <summary>The one of <see cref="Focuses"/> that settings belong to.</summary>
     internal virtual string FocusOf(ScenarioSettings settings) => "";

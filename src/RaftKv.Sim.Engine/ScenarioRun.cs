@@ -75,8 +75,8 @@ public sealed class ScenarioRun
         ArgumentOutOfRangeException.ThrowIfGreaterThan(meanInterval, TimeSpan.FromHours(1));
         if (_injectors.Count > 0)
             throw new InvalidOperationException($"Call {nameof(Repeat)} before {nameof(RunWithFaults)}.");
-        // Lane 0 belongs to SimWorld.Choose.
-        _operations.Add(new RepeatedOperation(World, _operations.Count + 1, name, node, meanInterval, operation));
+        var lane = Lanes.Services.Operations[_operations.Count];
+        _operations.Add(new RepeatedOperation(World, lane, name, node, meanInterval, operation));
     }
 
     /// <summary>Shows the state of a node in the trace and in the picture.</summary>

@@ -7,7 +7,7 @@ namespace RaftKv.Sim.Faults;
 /// cache. A power loss loses any subset of the writes that were not flushed.
 /// </summary>
 internal sealed class CrashFaults(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
-    : RepeatingFaults(world, settings.CrashEvery, Concern.Crash)
+    : RepeatingFaults(world, settings.CrashEvery, Lanes.Crashes)
 {
     protected override void Strike()
     {

@@ -7,7 +7,7 @@ namespace RaftKv.Sim.Faults;
 /// read, or an operation on file names. Or the disk is full or read-only.
 /// </summary>
 internal sealed class DiskErrorFaults(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
-    : RepeatingFaults(world, settings.DiskErrorEvery, Concern.Disk, lane: -1)
+    : RepeatingFaults(world, settings.DiskErrorEvery, Lanes.DiskErrors)
 {
     /// <summary>The mean time after which a disk works again by itself; zero: never.</summary>
     public TimeSpan RepairAfter { get; init; }

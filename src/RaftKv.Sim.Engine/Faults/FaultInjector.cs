@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Faults;
 /// Injects one class of faults. A fault lasts until its own repair, or until the end of the faults, when everything is
 /// repaired.
 /// </summary>
-internal abstract class FaultInjector(SimWorld world, Concern concern, int lane = 0)
+internal abstract class FaultInjector(SimWorld world, Lane lane)
 {
     private int _incidents;
     private Incident? _current;
@@ -17,7 +17,7 @@ internal abstract class FaultInjector(SimWorld world, Concern concern, int lane 
     protected bool IsStopped { get; private set; }
 
     /// <summary>The choices of the current incident; between incidents, those of this class of faults.</summary>
-    protected IDecisions Choose { get; private set; } = world.Decisions.Stream(concern, lane);
+    protected IDecisions Choose { get; private set; } = world.Decisions.Stream(lane);
 
     /// <summary>Begins to inject faults, unless the seed has none of this class.</summary>
     public abstract void Start();
@@ -28,7 +28,7 @@ internal abstract class FaultInjector(SimWorld world, Concern concern, int lane 
     /// <summary>Begins an incident, unless it is not in the plan of the run.</summary>
     protected void Begin(Action incident)
     {
-        var number = new Incident(concern, lane, ++_incidents);
+        var number = lane.Incident(++_incidents);
         if (World.Decisions.Incidents.TryBegin(number, World.Scheduler.NowTicks))
             With(number, World.Decisions.Stream(number), incident);
     }

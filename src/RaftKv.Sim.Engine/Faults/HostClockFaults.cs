@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Faults;
 /// Makes the clocks of hosts run up to twice as fast or half as fast, and sets their wall clocks forward or back.
 /// </summary>
 internal sealed class HostClockFaults(SimWorld world, IReadOnlyList<SimNode> hosts, FaultSettings settings)
-    : RepeatingFaults(world, settings.ClockFaults ? TimeSpan.FromSeconds(2) : TimeSpan.Zero, Concern.Clock, -1)
+    : RepeatingFaults(world, settings.ClockFaults ? TimeSpan.FromSeconds(2) : TimeSpan.Zero, Lanes.ClockFaults)
 {
     /// <summary>Whether most jumps are below a second, as those of a time server are.</summary>
     public bool AreMild { get; init; }

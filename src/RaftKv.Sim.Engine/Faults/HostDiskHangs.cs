@@ -4,7 +4,7 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>Makes the disk of a host hang for a while: no operation fails, and none completes.</summary>
 internal sealed class HostDiskHangs(SimWorld world, IReadOnlyList<SimNode> hosts, FaultSettings settings)
-    : RepeatingFaults(world, settings.DiskHangEvery, Concern.Disk, lane: -2)
+    : RepeatingFaults(world, settings.DiskHangEvery, Lanes.DiskHangs)
 {
     protected override void Strike()
     {

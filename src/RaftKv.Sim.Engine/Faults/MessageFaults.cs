@@ -17,10 +17,9 @@ internal sealed class MessageFaults : RepeatingFaults
     private readonly bool _crashes;
 
     private MessageFaults(
-        SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, TimeSpan every, Concern concern,
-        int lane = 7)
-        : base(world, every, concern, lane) =>
-        (_servers, _settings, _crashes) = (servers, settings, concern == Concern.Crash);
+        SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, TimeSpan every, Lane lane)
+        : base(world, every, lane) =>
+        (_servers, _settings, _crashes) = (servers, settings, lane.Concern == Concern.Crash);
 
     /// <summary>True if only messages on connections that the victim has accepted count.</summary>
     private bool HitsOnlyRequests { get; init; }
@@ -28,13 +27,13 @@ internal sealed class MessageFaults : RepeatingFaults
     /// <summary>Returns the faults that belong to the seed's crashes and to its broken connections.</summary>
     public static FaultInjector[] Of(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
     [
-        new MessageFaults(world, servers, settings, settings.CrashEvery * 2, Concern.Crash),
-        new MessageFaults(world, servers, settings, BreakEvery(settings), Concern.Partition),
+        new MessageFaults(world, servers, settings, settings.CrashEvery * 2, Lanes.Services.CrashesAtMessages),
+        new MessageFaults(world, servers, settings, BreakEvery(settings), Lanes.Services.BreaksAtMessages),
     ];
 
     /// <summary>Returns the faults that lose answers of the outside APIs on a host.</summary>
     public static FaultInjector OfApis(SimWorld world, SimNode host, FaultSettings settings) =>
-        new MessageFaults(world, [host], settings, BreakEvery(settings), Concern.Partition, lane: 9)
+        new MessageFaults(world, [host], settings, BreakEvery(settings), Lanes.Services.LostApiAnswers)
         {
             HitsOnlyRequests = true,
         };

@@ -18,8 +18,6 @@ internal sealed class MessageStalls : RepeatingFaults
     /// <summary>This many come even if the client has ended. Workers with leases do not wait for clients.</summary>
     private const int FewestLongStalls = 4;
 
-    private const int ShortLane = 8, LongLane = 10;
-
     /// <summary>The time after a long pause in which each message pauses the host again.</summary>
     private static readonly TimeSpan _wakeUpTime = TimeSpan.FromSeconds(5);
 
@@ -33,12 +31,12 @@ internal sealed class MessageStalls : RepeatingFaults
     private long _awakeTicks;
     private SimNode? _paused;
 
-    private MessageStalls(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, int lane)
-        : base(world, settings.PauseEvery / 8, Concern.Crash, lane)
+    private MessageStalls(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings, Lane lane)
+        : base(world, settings.PauseEvery / 8, lane)
     {
         _servers = servers;
         _settings = settings;
-        _areLong = lane == LongLane;
+        _areLong = lane == Lanes.Services.LongStalls;
     }
 
     /// <summary>The time that all long stalls of a seed take at most.</summary>
@@ -55,12 +53,14 @@ internal sealed class MessageStalls : RepeatingFaults
 
     /// <summary>Returns stalls of about a second.</summary>
     public static MessageStalls Short(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
-        new(world, servers, settings, ShortLane);
+        new(world, servers, settings, Lanes.Services.ShortStalls);
 
     /// <summary>Returns stalls that outlast the usual time-outs and leases, which have 30 or 60 seconds.</summary>
     /// <returns>Null in a seed with crashes. They would break the stalled connection before the stall ends.</returns>
     public static MessageStalls? Long(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings) =>
-        settings is { PauseEvery.Ticks: > 0, CrashEvery.Ticks: 0 } ? new(world, servers, settings, LongLane) : null;
+        settings is { PauseEvery.Ticks: > 0, CrashEvery.Ticks: 0 }
+            ? new(world, servers, settings, Lanes.Services.LongStalls)
+            : null;
 
     /// <summary>Takes the crashes out of half of the seeds with pauses, so that those have long stalls.</summary>
     public static FaultSettings MakeRoom(FaultSettings settings, IDecisions choose) =>

@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class OutageFaults(SimWorld world, IReadOnlyList<SimNode> hosts, FaultSettings settings)
     : RepeatingFaults(
-        world, settings.PowerLossPercent > 0 ? settings.CrashEvery * 2 : default, Concern.Crash, lane: 6)
+        world, settings.PowerLossPercent > 0 ? settings.CrashEvery * 2 : default, Lanes.Services.Outages)
 {
     protected override void Strike()
     {

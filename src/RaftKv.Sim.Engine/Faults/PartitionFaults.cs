@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Faults;
 /// traffic of some links back, and it arrives later all at once.
 /// </summary>
 internal sealed class PartitionFaults(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
-    : RepeatingFaults(world, settings.PartitionEvery, Concern.Partition)
+    : RepeatingFaults(world, settings.PartitionEvery, Lanes.Partitions)
 {
     protected override void Strike()
     {

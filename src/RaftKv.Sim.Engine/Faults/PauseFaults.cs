@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Faults;
 /// Freezes a server for a while, like a long garbage collection or the migration of a virtual machine.
 /// </summary>
 internal sealed class PauseFaults(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
-    : RepeatingFaults(world, settings.PauseEvery, Concern.Crash, lane: 1)
+    : RepeatingFaults(world, settings.PauseEvery, Lanes.Pauses)
 {
     protected override void Strike()
     {

@@ -5,11 +5,11 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>Starts an operation at random intervals. Each one is an incident, like a fault.</summary>
 internal sealed class RepeatedOperation(
-    SimWorld world, int lane, string name, SimNode node, TimeSpan meanInterval,
+    SimWorld world, Lane lane, string name, SimNode node, TimeSpan meanInterval,
     Func<NodePlatform, IDecisions, Task> operation)
-    : RepeatingFaults(world, meanInterval, Concern.Workload, lane)
+    : RepeatingFaults(world, meanInterval, lane)
 {
-    private readonly int _lane = lane;
+    private readonly int _lane = lane.Number;
 
     public int Begun { get; private set; }
 

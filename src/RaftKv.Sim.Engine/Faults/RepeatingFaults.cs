@@ -3,8 +3,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Faults;
 
 /// <summary>Injects faults at random intervals.</summary>
-internal abstract class RepeatingFaults(SimWorld world, TimeSpan meanInterval, Concern concern, int lane = 0)
-    : FaultInjector(world, concern, lane)
+internal abstract class RepeatingFaults(SimWorld world, TimeSpan meanInterval, Lane lane) : FaultInjector(world, lane)
 {
     public override void Start()
     {

@@ -20,10 +20,10 @@ internal sealed class ProgramHost
     {
         (World, Code, Arguments) = (world, code, arguments);
         var index = world.Nodes.Count;
-        _disk = world.Decisions.Stream(Concern.Disk, index);
-        _sending = world.Decisions.Stream(Concern.Network, (1 << 16) | index); // the lanes below belong to links
-        Entropy = world.Decisions.Stream(Concern.Entropy, index);
-        Switches = world.Decisions.Stream(Concern.Threads, index);
+        _disk = world.Decisions.Stream(Lanes.Disks[index]);
+        _sending = world.Decisions.Stream(Lanes.Services.Sending[index]);
+        Entropy = world.Decisions.Stream(Lanes.Entropy[index]);
+        Switches = world.Decisions.Stream(Lanes.Services.Threads[index]);
         var storage = new SimStorage(world.Scheduler, _disk);
         Files = new FileTree(storage.Volume, code.Folder);
         storage.Volume.Faults.Reported += () => _hasDiskFailed = true;

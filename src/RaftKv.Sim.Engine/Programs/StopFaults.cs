@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Programs;
 /// program then starts again.
 /// </summary>
 internal sealed class StopFaults(SimWorld world, IReadOnlyList<ProgramHost> hosts, FaultSettings settings)
-    : RepeatingFaults(world, hosts.Count > 0 ? settings.StopEvery : default, Concern.Crash, lane: 11)
+    : RepeatingFaults(world, hosts.Count > 0 ? settings.StopEvery : default, Lanes.Services.Stops)
 {
     /// <summary>The faults that never keep a seed from being calm.</summary>
     private const FaultKinds Harmless = FaultKinds.Threads | FaultKinds.Pieces;

@@ -14,6 +14,9 @@ internal sealed class Decisions(ulong seed, Incidents? incidents = null, ulong n
     internal ulong Future { get; private set; }
 
     /// <summary>Returns the stream of one lane; always the same object.</summary>
+    public IDecisions Stream(Lane lane) => Stream(lane.Concern, lane.Number);
+
+    /// <summary>Returns a stream without a name, for the test of a single part.</summary>
     public IDecisions Stream(Concern concern, int lane = 0)
     {
         if (_streams.TryGetValue((concern, lane), out var stream))

@@ -16,8 +16,8 @@ internal sealed class Incidents(IReadOnlyCollection<PlannedIncident>? plan = nul
     /// that clients were waiting to start.
     /// </summary>
     /// <remarks>
-    /// Two kinds of faults may share a lane, and so their numbers. Each number is listed once. Otherwise the minimizer
-    /// would remove one of the two for ever, and the other would bring it back.
+    /// In the schedules of releases up to 0.7.0, two kinds of faults may share a lane, and so their numbers. Each
+    /// number is listed once. Otherwise the minimizer would remove one of the two, and the other would bring it back.
     /// </remarks>
     public IReadOnlyList<PlannedIncident> Recorded =>
         [.. _begun.Concat(_announced.OrderBy(each => each.AtTicks)).DistinctBy(each => each.Incident)];
@@ -48,8 +48,8 @@ internal sealed class Incidents(IReadOnlyCollection<PlannedIncident>? plan = nul
     /// operation after the previous one has ended. If some are left out, it needs the planned times to begin the others
     /// at the right moment.
     /// </summary>
-    public IReadOnlyList<PlannedIncident>? PlanOf(Concern concern, int lane) => plan?
-        .Where(planned => planned.Incident.Concern == concern && planned.Incident.Lane == lane)
+    public IReadOnlyList<PlannedIncident>? PlanOf(Lane lane) => plan?
+        .Where(planned => planned.Incident.Concern == lane.Concern && planned.Incident.Lane == lane.Number)
         .OrderBy(planned => planned.Incident.Number).ToArray();
 }
 

@@ -6,7 +6,7 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     /// <summary>A message never waits longer for its turn, so a repaired link is soon fast again.</summary>
     private const long LongestQueueTicks = TimeSpan.TicksPerSecond;
 
-    private readonly int _lane = (from << 8) | to;
+    private readonly Lane _lane = Lanes.Links[(from << 8) | to];
     private int _troubles;
     private long _busyUntilTicks;
     private readonly Queue<Work> _held = [];
@@ -51,7 +51,7 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     public long Messages { get; private set; }
 
     /// <summary>The random choices of this link.</summary>
-    public IDecisions Choose { get; } = decisions.Stream(Concern.Network, (from << 8) | to);
+    public IDecisions Choose { get; } = decisions.Stream(Lanes.Links[(from << 8) | to]);
 
     /// <summary>Holds arriving messages back.</summary>
     public void Hold() => IsHeld = true;
@@ -81,7 +81,7 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     {
         if (!Choose.Chance(what, probability))
             return null;
-        var incident = new Incident(Concern.Network, _lane, ++_troubles);
+        var incident = _lane.Incident(++_troubles);
         return decisions.Incidents.TryBegin(incident, scheduler.NowTicks) ? incident : null;
     }
 

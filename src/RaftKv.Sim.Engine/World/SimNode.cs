@@ -30,8 +30,8 @@ public sealed class SimNode
     {
         _scheduler = world.Scheduler;
         _fabric = world.Network;
-        _clockDecisions = world.Decisions.Stream(Concern.Clock, index);
-        _entropy = world.Decisions.Stream(Concern.Entropy, index);
+        _clockDecisions = world.Decisions.Stream(Lanes.Clocks[index]);
+        _entropy = world.Decisions.Stream(Lanes.Entropy[index]);
         _storage = storage;
         _boot = boot;
         _logging = logging;

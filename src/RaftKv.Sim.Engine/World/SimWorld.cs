@@ -46,7 +46,7 @@ public sealed class SimWorld
     /// Random choices for tests, such as faults and workloads. The world has its own choices, so a test that draws more
     /// numbers here does not change the delays of messages.
     /// </summary>
-    public IDecisions Choose => Decisions.Stream(Concern.Workload);
+    public IDecisions Choose => Decisions.Stream(Lanes.Scenario);
 
     /// <summary>A hash of all events. Runs with equal hashes had the same schedule.</summary>
     public UInt128 TraceHash => Trace.Hash.Value;
@@ -67,7 +67,7 @@ public sealed class SimWorld
     /// <param name="name">A unique name. The host has the addresses "name" and "name:anything".</param>
     /// <param name="boot">The program. It runs on the loop of each new incarnation.</param>
     public SimNode AddNode(string name, Action<NodePlatform> boot) =>
-        AddNode(name, boot, new SimStorage(Scheduler, Decisions.Stream(Concern.Disk, _nodes.Count)));
+        AddNode(name, boot, new SimStorage(Scheduler, Decisions.Stream(Lanes.Disks[_nodes.Count])));
 
     /// <summary>Adds a host with a given disk, so that a test can inject disk faults.</summary>
     internal SimNode AddNode(string name, Action<NodePlatform> boot, IStorageDevice storage)

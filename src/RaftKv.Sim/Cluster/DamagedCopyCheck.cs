@@ -16,7 +16,7 @@ internal sealed class DamagedCopyCheck(SimWorld world, Machine machine, KvServer
     /// <summary>Half of the damage is this near to the beginning or the end, where a file describes itself.</summary>
     private const int EdgeBytes = 64;
 
-    private readonly IDecisions _choose = world.Decisions.Stream(Concern.Crash, lane: int.MaxValue);
+    private readonly IDecisions _choose = world.Decisions.Stream(Lanes.Cluster.DamagedCopy);
 
     public void Run()
     {

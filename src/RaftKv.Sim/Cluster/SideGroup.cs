@@ -15,7 +15,7 @@ internal sealed class SideGroup(SimWorld world, SeedConfiguration configuration,
 {
     private readonly KvServer?[] _servers = new KvServer?[founding.Configuration!.Members.Count];
     private readonly HashSet<int> _haveData = [];
-    private readonly IDecisions _choose = world.Decisions.Stream(Concern.Membership, 900 + group.Id.Value);
+    private readonly IDecisions _choose = world.Decisions.Stream(Lanes.Cluster.SideGroups[group.Id.Value]);
 
     public KnownGroup Group => group;
 

@@ -7,8 +7,8 @@ using RaftKv.Sim.Runtime;
 namespace RaftKv.Sim.Commands;
 
 /// <summary>
-/// A second copy of the simulator in this process, whose store and etcd services have <see cref="CodeProbes"/>. The
-/// libraries that users get have none, and the other commands do not pay for them.
+/// A second copy of the simulator in this process, whose store, etcd services and classes have
+/// <see cref="CodeProbes"/>. The libraries that users get have none, and the other commands do not pay for them.
 /// </summary>
 internal sealed class ProbedSimulator : AssemblyLoadContext
 {
@@ -16,6 +16,7 @@ internal sealed class ProbedSimulator : AssemblyLoadContext
     [
         typeof(Raft).Assembly.Location,
         Path.Combine(Path.GetDirectoryName(typeof(Raft).Assembly.Location)!, "RaftKv.Etcd.Services.dll"),
+        typeof(Classes.QueryAttribute).Assembly.Location,
     ];
 
     private readonly Assembly _simulator;
@@ -25,8 +26,6 @@ internal sealed class ProbedSimulator : AssemblyLoadContext
         var sources = new List<string>();
         Assembly[] libraries = [.. _libraries.Select(file => LoadWithProbes(file, sources))];
         var rootLength = sources[0].Replace('\\', '/').LastIndexOf("/src/", StringComparison.Ordinal) + "/src/".Length;
-        // It must use the store with the probes, too.
-        LoadFromAssemblyPath(typeof(Classes.QueryAttribute).Assembly.Location);
         _simulator = LoadFromAssemblyPath(typeof(ProbedSimulator).Assembly.Location);
 
         // Static constructors run once. Otherwise their code would count as rare, for whichever seed came first.

@@ -87,7 +87,7 @@ internal sealed class Steering(int places, int situations, int variantsPerRound 
     /// <summary>Keeps a run's configuration. Changes either its timing, or also its faults and operations.</summary>
     private static Schedule Vary(IList<Schedule> kept, ulong number)
     {
-        var choose = new Decisions(number).Stream(Concern.Configuration);
+        var choose = new Decisions(number).Stream(Lanes.Settings);
         var parent = kept[choose.Choose("parent", kept.Count)];
         return choose.Choose("only timing", 2) == 0
             ? parent with { Noise = choose.Bits("timing") }

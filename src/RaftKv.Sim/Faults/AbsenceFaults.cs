@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class AbsenceFaults(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients)
-    : RepeatingFaults(world, configuration.ClusterFaults.AbsenceEvery, Concern.Crash, lane: 16)
+    : RepeatingFaults(world, configuration.ClusterFaults.AbsenceEvery, Lanes.Cluster.Absences)
 {
     private const int MostSteps = 10;
 

@@ -9,10 +9,8 @@ namespace RaftKv.Sim.Faults;
 /// usually hits the server that has reached the moment, at once or within a round trip.
 /// </summary>
 internal sealed class AimedFaults(SimWorld world, SimCluster cluster, FaultSettings settings, Moment moment)
-    : FaultInjector(world, Concern.Crash, lane: FirstLane + (int)long.Log2((long)moment))
+    : FaultInjector(world, Lanes.Cluster.AimedFaults[(int)long.Log2((long)moment)])
 {
-    private const int FirstLane = 100;
-
     private readonly IReadOnlyList<SimNode> _servers = cluster.Hosts;
     private long _nextTicks;
 

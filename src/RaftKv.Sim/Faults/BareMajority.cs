@@ -13,7 +13,7 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class BareMajority(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
 {
-    private readonly IDecisions _choose = world.Decisions.Stream(Concern.Partition, lane: 20);
+    private readonly IDecisions _choose = world.Decisions.Stream(Lanes.Cluster.BareMajority);
     private readonly HashSet<NodeId> _absent = [];
 
     private IEnumerable<Raft> Servers =>

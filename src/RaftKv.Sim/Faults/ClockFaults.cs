@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// </remarks>
 internal sealed class ClockFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(
-        world, configuration.Faults.ClockFaults ? TimeSpan.FromSeconds(1) : TimeSpan.Zero, Concern.Clock, lane: -1)
+        world, configuration.Faults.ClockFaults ? TimeSpan.FromSeconds(1) : TimeSpan.Zero, Lanes.ClockFaults)
 {
     public override void Start()
     {

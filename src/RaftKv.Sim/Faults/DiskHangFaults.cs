@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class DiskHangFaults(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients)
-    : RepeatingFaults(world, configuration.Faults.DiskHangEvery, Concern.Disk, lane: -2)
+    : RepeatingFaults(world, configuration.Faults.DiskHangEvery, Lanes.DiskHangs)
 {
     // The time for noticing the hang and electing another leader, in election time-outs.
     private const int Patience = 12;

@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// first one's chance, so that rare files get nearly as many crashes as snapshots do.
 /// </summary>
 internal sealed class FileCrashFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Crash, lane: 13)
+    : FaultInjector(world, Lanes.Cluster.FileCrashes)
 {
     private readonly Dictionary<(string Change, bool IsStarting), int> _counts = [];
 

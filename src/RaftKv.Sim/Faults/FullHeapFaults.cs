@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>Fills a node's heap for a while with objects that its account of memory does not know.</summary>
 internal sealed class FullHeapFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.FullHeapEvery, Concern.Clock, lane: -40)
+    : RepeatingFaults(world, configuration.ClusterFaults.FullHeapEvery, Lanes.Cluster.FullHeap)
 {
     /// <summary>A node that runs must notice within so many election time-outs that its heap is free again.</summary>
     private const int TimeoutsToNotice = 4;

@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// Half of the time it is the oldest segment of the log, which the node deletes next.
 /// </summary>
 internal sealed class HeldFileFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.HeldFileEvery, Concern.Disk, lane: -9)
+    : RepeatingFaults(world, configuration.HeldFileEvery, Lanes.Cluster.HeldFiles)
 {
     protected override void Strike()
     {

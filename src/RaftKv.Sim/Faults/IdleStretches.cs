@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Faults;
 /// win an election, and no write repairs what a server has missed.
 /// </summary>
 internal sealed class IdleStretches(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.Workload.IdleEvery, Concern.Workload, lane: -1000)
+    : RepeatingFaults(world, configuration.Workload.IdleEvery, Lanes.Cluster.IdleStretches)
 {
     protected override void Strike()
     {

@@ -10,7 +10,7 @@ internal static class LastingPartition
 {
     public static void Begin(SimWorld world, IReadOnlyList<SimNode> servers)
     {
-        var choose = world.Decisions.Stream(Concern.Partition, lane: 2);
+        var choose = world.Decisions.Stream(Lanes.Cluster.LastingPartition);
         var first = choose.Choose("majority", servers.Count);
         bool IsInMajority(int server) => (server - first + servers.Count) % servers.Count <= servers.Count / 2;
         for (var one = 0; one < servers.Count; one++)

@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// and leads, so its state is older than its log says. A snapshot that it restores meanwhile is late, too.
 /// </summary>
 internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.LateApplyEvery, Concern.Clock, lane: -4)
+    : RepeatingFaults(world, configuration.ClusterFaults.LateApplyEvery, Lanes.Cluster.LateApply)
 {
     public override void Start()
     {

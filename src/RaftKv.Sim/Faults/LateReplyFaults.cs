@@ -13,7 +13,7 @@ namespace RaftKv.Sim.Faults;
 /// its present requests, it would count entries that the follower does not have.
 /// </summary>
 internal sealed class LateReplyFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Crash, lane: 5)
+    : FaultInjector(world, Lanes.Cluster.LateReplies)
 {
     private NodeId _leader;
     private NodeId _follower;

@@ -13,7 +13,7 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class LateSnapshotFaults(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, MembershipFaults membership)
-    : RepeatingFaults(world, configuration.ClusterFaults.LateSnapshotEvery, Concern.Crash, lane: 14)
+    : RepeatingFaults(world, configuration.ClusterFaults.LateSnapshotEvery, Lanes.Cluster.LateSnapshots)
 {
     private const int MostSteps = 10;
 

@@ -14,7 +14,7 @@ namespace RaftKv.Sim.Faults;
 /// After several such leaders, servers have uncommitted entries of several terms. These test the finer rules of Raft.
 /// </remarks>
 internal sealed class LeaderFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Crash, lane: 2)
+    : FaultInjector(world, Lanes.Cluster.LeaderFaults)
 {
     private Freezing? _freezing;
 

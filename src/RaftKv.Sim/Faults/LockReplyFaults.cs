@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// moment. Each waiter then retries after a pause of its own, so a later one may learn its place first.
 /// </summary>
 internal sealed class LockReplyFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Crash, lane: 12)
+    : FaultInjector(world, Lanes.Cluster.LockReplies)
 {
     /// <summary>The waiters get the time to retry, because each retry is applied again.</summary>
     private TimeSpan _nextStrike;

@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Faults;
 /// turn. All clocks skip together, so that none exceeds the drift that read leases allow.
 /// </summary>
 internal sealed class LongTurnFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.LongTurnsEvery, Concern.Clock, lane: -3)
+    : RepeatingFaults(world, configuration.ClusterFaults.LongTurnsEvery, Lanes.Cluster.LongTurns)
 {
     private int _slowEntries;
     private TimeSpan _delay;

@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// single one, the leader itself, or all at once. The cluster must refuse the changes that are not possible yet.
 /// </summary>
 internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.MembershipEvery, Concern.Membership)
+    : RepeatingFaults(world, configuration.ClusterFaults.MembershipEvery, Lanes.Cluster.Administrator)
 {
     public override void Start()
     {

@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>Takes the memory of a node's values for a while, as a large answer does.</summary>
 internal sealed class MemoryPressureFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.Storage.MemoryPressureEvery, Concern.Clock, lane: -41)
+    : RepeatingFaults(world, configuration.Storage.MemoryPressureEvery, Lanes.Cluster.MemoryPressure)
 {
     protected override void Strike()
     {

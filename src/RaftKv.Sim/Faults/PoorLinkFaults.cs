@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Faults;
 /// from the others, which nobody repairs.
 /// </summary>
 internal sealed class PoorLinkFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.PoorLinkEvery, Concern.Partition, lane: 8)
+    : RepeatingFaults(world, configuration.ClusterFaults.PoorLinkEvery, Lanes.Cluster.PoorLinks)
 {
     public override void Start()
     {

@@ -17,7 +17,7 @@ namespace RaftKv.Sim.Faults;
 /// changes no key. If the clients use the etcd API, the probes share their read barriers.
 /// </summary>
 internal sealed class ReadProbes(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.Workload.ReadProbeEvery, Concern.Workload, lane: -1)
+    : RepeatingFaults(world, configuration.Workload.ReadProbeEvery, Lanes.Cluster.ReadProbes)
 {
     private const int ProbesOfNewLeader = 6;
 

@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// faults, so the checks can say who must lead afterwards, and how soon.
 /// </summary>
 internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Crash, lane: 5)
+    : FaultInjector(world, configuration.HasOwnLanes ? Lanes.Cluster.Refusals : Lanes.Former.Refusals)
 {
     private readonly TimeSpan _timeout = configuration.ElectionTimeout;
 

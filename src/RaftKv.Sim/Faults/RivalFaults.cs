@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// committed (paper figure 8).
 /// </summary>
 internal sealed class RivalFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Crash, lane: 4)
+    : FaultInjector(world, Lanes.Cluster.Rivals)
 {
     private SimNode? _away;
 

@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>Lets the <see cref="ClientProxies"/> lose their servers. The Clerks must dial again.</summary>
 internal sealed class SilentProxyFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.SilentProxyEvery, Concern.Partition, lane: 19)
+    : RepeatingFaults(world, configuration.ClusterFaults.SilentProxyEvery, Lanes.Cluster.SilentProxies)
 {
     protected override void Strike()
     {

@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Faults;
 /// Nobody repairs that: servers that restart and new clients must connect all the same.
 /// </summary>
 internal sealed class SlowConnectFaults(SimWorld world, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Partition, lane: 7)
+    : FaultInjector(world, Lanes.Cluster.SlowConnects)
 {
     public override void Start()
     {

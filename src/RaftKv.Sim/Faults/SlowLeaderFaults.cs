@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// no election helps. It must hand over to a voter by itself, even if a learner is the fastest member.
 /// </summary>
 internal sealed class SlowLeaderFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Clock, lane: -8)
+    : FaultInjector(world, Lanes.Cluster.SlowLeader)
 {
     private const string Property = "a slow leader hands over";
 

@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// leader, which then takes old answers for new ones.
 /// </summary>
 internal sealed class SlowLinkFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.SlowLinkEvery, Concern.Partition, lane: 1)
+    : RepeatingFaults(world, configuration.ClusterFaults.SlowLinkEvery, Lanes.Cluster.SlowLinks)
 {
     protected override void Strike()
     {

@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Faults;
 /// stands still for each value that it reads from there, so it applies and answers late.
 /// </summary>
 internal sealed class SlowReadFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.SlowReadsEvery, Concern.Disk, lane: -7)
+    : RepeatingFaults(world, configuration.ClusterFaults.SlowReadsEvery, Lanes.Cluster.SlowReads)
 {
     private SimNode? _victim;
     private TimeSpan _readTime;

@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Faults;
 /// the network comes far too soon for that.
 /// </summary>
 internal sealed class SnapshotEchoFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, Concern.Crash, lane: 15)
+    : FaultInjector(world, Lanes.Cluster.SnapshotEchoes)
 {
     private readonly Dictionary<NodeId, List<Message>> _chunks = [];
 

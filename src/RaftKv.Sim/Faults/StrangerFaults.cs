@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// Connects to the servers as port scanners and faulty programs do. The servers must go on, and grant them nothing.
 /// </summary>
 internal sealed class StrangerFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.StrangerEvery, Concern.Workload, lane: -3)
+    : RepeatingFaults(world, configuration.ClusterFaults.StrangerEvery, Lanes.Cluster.Strangers)
 {
     public const string HostName = "scanner";
 

@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// succeeded.
 /// </summary>
 internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : RepeatingFaults(world, configuration.ClusterFaults.TransferEvery, Concern.Crash, lane: 3)
+    : RepeatingFaults(world, configuration.ClusterFaults.TransferEvery, Lanes.Cluster.Transfers)
 {
     protected override void Strike()
     {

@@ -17,7 +17,7 @@ internal sealed class Upgrades : FaultInjector
     private readonly SeedConfiguration _configuration;
 
     public Upgrades(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-        : base(world, Concern.Crash, lane: 7)
+        : base(world, Lanes.Cluster.Upgrades)
     {
         _configuration = configuration;
         var oldest = configuration.ClusterFaults.UpgradesFrom;

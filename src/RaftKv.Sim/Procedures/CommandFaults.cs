@@ -9,7 +9,6 @@ namespace RaftKv.Sim.Procedures;
 /// </summary>
 internal sealed class CommandFaults(SimWorld world, int percent)
 {
-    private const int Lane = 2;
     private const int MostPerProcedure = 100;
 
     private int _number;
@@ -26,7 +25,7 @@ internal sealed class CommandFaults(SimWorld world, int percent)
     /// <returns>Ends the fault.</returns>
     public Action Prepare(Machine machine, int operations)
     {
-        var incident = new Incident(Concern.Membership, Lane, ++_number);
+        var incident = Lanes.Cluster.CommandFaults.Incident(++_number);
         var (choose, faults) = (world.Decisions.Stream(incident), machine.Host.DiskFaults);
         IsDiskFull = false;
         if (choose.Choose("mishap", 100) >= percent

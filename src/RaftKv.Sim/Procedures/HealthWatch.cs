@@ -20,7 +20,9 @@ internal sealed class HealthWatch
         _site = site;
         _host = site.World.AddNode("monitor", _ => { });
         _host.Start();
-        Monitor = new RepeatedOperation(site.World, 1, "readyz", _host, TimeSpan.FromMilliseconds(500), MonitorAsync);
+        var lane = site.Configuration.HasOwnLanes ? Lanes.Cluster.HealthProbes : Lanes.Former.HealthProbes;
+        Monitor = new RepeatedOperation(
+            site.World, lane, "readyz", _host, TimeSpan.FromMilliseconds(500), MonitorAsync);
     }
 
     /// <summary>Asks any node now and then, as a load balancer does.</summary>

@@ -13,8 +13,6 @@ namespace RaftKv.Sim.Procedures;
 /// </summary>
 internal sealed class OperatorProcedures
 {
-    private const int Lane = 1;
-
     private readonly OperatorSettings _settings;
     private readonly SimWorld _world;
     private readonly Site _site;
@@ -91,11 +89,11 @@ internal sealed class OperatorProcedures
             _flags.Found();
         else if (_settings.UsesEtcdFlags)
             _flags.Adopt();
-        var plan = _world.Decisions.Incidents.PlanOf(Concern.Membership, Lane);
-        var pauses = _world.Decisions.Stream(Concern.Membership, Lane);
+        var plan = _world.Decisions.Incidents.PlanOf(Lanes.Cluster.Procedures);
+        var pauses = _world.Decisions.Stream(Lanes.Cluster.Procedures);
         for (var number = 1; number <= _settings.Procedures; number++)
         {
-            var procedure = new Incident(Concern.Membership, Lane, number);
+            var procedure = Lanes.Cluster.Procedures.Incident(number);
             var pause = pauses.Between("pause", _site.ElectionTimeout / 2, _site.ElectionTimeout * 2);
             // A plan keeps the time of a procedure, so that it meets the same faults when earlier ones are removed.
             if (plan is not null)
@@ -112,7 +110,7 @@ internal sealed class OperatorProcedures
         }
 
         _site.Procedure = null;
-        _site.Choose = _world.Decisions.Stream(Concern.Membership);
+        _site.Choose = _world.Decisions.Stream(Lanes.Cluster.Administrator);
         _backups.Finish();
         _site.Stabilize();
         _restarts.Upgrade(int.MaxValue);

@@ -23,7 +23,7 @@ internal sealed class ScriptedActions(
     private StoreClient? _client;
 
     /// <summary>The incident of the action at a position of the script.</summary>
-    public static Incident IncidentAt(int position) => new(Concern.Script, Lane: 0, Number: position + 1);
+    public static Incident IncidentAt(int position) => Lanes.Script.Incident(position + 1);
 
     /// <summary>The actions that a plan keeps; without a plan, all.</summary>
     public static IEnumerable<(int Position, UserAction Action)> Planned(
@@ -37,7 +37,7 @@ internal sealed class ScriptedActions(
         // The user's client joins other clients only when it is needed. Its host would change their past.
         if (settings.Workload.Clerks == 0)
             Client();
-        foreach (var (position, action) in Planned(script, world.Decisions.Incidents.PlanOf(Concern.Script, 0)))
+        foreach (var (position, action) in Planned(script, world.Decisions.Incidents.PlanOf(Lanes.Script)))
         {
             if (action.WhyImpossibleIn(settings) is { } reason)
                 Say($"{action} is left out. {reason}");

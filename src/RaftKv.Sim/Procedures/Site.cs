@@ -37,7 +37,7 @@ internal sealed class Site
         Stranger = NewMachine("stranger", 9);
         Health = new HealthWatch(this);
         CommandFaults = new CommandFaults(world, configuration.Operator!.CommandFaultPercent);
-        Choose = world.Decisions.Stream(Concern.Membership);
+        Choose = world.Decisions.Stream(Lanes.Cluster.Administrator);
     }
 
     public SimWorld World { get; }

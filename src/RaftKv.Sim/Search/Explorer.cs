@@ -23,7 +23,7 @@ internal sealed class Explorer(ulong seed, long budget)
     private static readonly DeviationKind[] _kinds = Enum.GetValues<DeviationKind>();
     private static readonly int[] _longestDurationsMs = [4, 150, 400, 1000];
 
-    private readonly IDecisions _choose = new Decisions(seed).Stream(Concern.Configuration);
+    private readonly IDecisions _choose = new Decisions(seed).Stream(Lanes.Settings);
     private readonly StateArchive _clusters = new();
     private readonly StateArchive _servers = new();
     private readonly StateArchive _messages = new();

@@ -16,6 +16,6 @@ internal static class ClusterSchedules
 
         /// <summary>The schedule of a seed with a configuration that <paramref name="draw"/> chooses.</summary>
         public static Schedule Of(ulong seed, Func<IDecisions, SeedConfiguration> draw) =>
-            new(ClusterScenario.Instance, seed, draw(new Decisions(seed).Stream(Concern.Configuration)));
+            new(ClusterScenario.Instance, seed, draw(new Decisions(seed).Stream(Lanes.Settings)));
     }
 }

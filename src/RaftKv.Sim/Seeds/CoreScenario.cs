@@ -52,7 +52,7 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
         var incidents = new Queue<Incident>();
         foreach (var (position, deviation) in settings.Deviations.Index())
         {
-            var incident = new Incident(Concern.Script, 0, position + 1);
+            var incident = Lanes.Script.Incident(position + 1);
             if (!world.Decisions.Incidents.TryBegin(incident, deviation.At * TimeSpan.TicksPerMillisecond))
                 continue;
             deviations.Add(deviation);

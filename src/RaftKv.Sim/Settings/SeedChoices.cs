@@ -109,6 +109,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         return new SeedConfiguration
         {
             Kind = Kind,
+            HasOwnLanes = true,
             Etcd = Etcd,
             Operations = Operations,
             Operator = Operator,

@@ -14,6 +14,9 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public SeedKind? Kind { get; init; }
 
+    /// <summary>False in the schedules of releases up to 0.7.0, which use <see cref="World.Lanes.Former"/>.</summary>
+    public bool HasOwnLanes { get; init; }
+
     public required int Nodes { get; init; }
 
     /// <summary>Other groups on the same servers; see <c>SideGroup</c>.</summary>

@@ -240,7 +240,8 @@ public sealed class WhatHappenedTests : IDisposable
         protected override void Run(ScenarioRun run, ScenarioSettings settings) => script(run);
     }
 
-    private sealed class Once(SimWorld world, int lane, Action strike) : FaultInjector(world, Concern.Crash, lane)
+    private sealed class Once(SimWorld world, int lane, Action strike)
+        : FaultInjector(world, new(Concern.Crash, lane))
     {
         public override void Start() => Begin(strike);
     }

@@ -24,6 +24,6 @@ internal static class FirstUse
         if (type is null)
             return null;
         return _streams.GetValueOrDefault(type) ?? (_streams[type] =
-            new Decisions(XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{type}"))).Stream(Concern.Entropy));
+            new Decisions(XxHash64.HashToUInt64(Encoding.UTF8.GetBytes($"{type}"))).Stream(Lanes.Entropy[0]));
     }
 }

@@ -13,7 +13,7 @@ internal sealed class NativeRandom(ulong seed)
 
     /// <summary>Creates the generator of a new process. It takes nothing from the program's random numbers.</summary>
     public static NativeRandom Of(ProgramHost host) =>
-        new(host.World.Decisions.Stream(Concern.Entropy, (7 << 16) | host.Node.Index).Bits("native libraries"));
+        new(host.World.Decisions.Stream(Lanes.Services.NativeEntropy[host.Node.Index]).Bits("native libraries"));
 
     public void Fill(Span<byte> bytes)
     {

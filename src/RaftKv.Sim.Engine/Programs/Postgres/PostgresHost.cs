@@ -23,7 +23,7 @@ internal sealed class PostgresHost : IDisposable
     public PostgresHost(SimWorld world, ServiceOptions service, string folder)
     {
         Control = new PostgresControl(folder);
-        Choose = world.Decisions.Stream(Concern.Entropy, world.Nodes.Count);
+        Choose = world.Decisions.Stream(Lanes.Entropy[world.Nodes.Count]);
         Node = world.AddNode(service.Name, platform => Boot(platform, $"{service.Name}:{service.Port}"));
     }
 

@@ -25,7 +25,7 @@ internal sealed class RabbitMqHost
 
     public RabbitMqHost(SimWorld world, ServiceOptions service)
     {
-        _choose = world.Decisions.Stream(Concern.Entropy, world.Nodes.Count);
+        _choose = world.Decisions.Stream(Lanes.Entropy[world.Nodes.Count]);
         Node = world.AddNode(service.Name, platform => Boot(platform, $"{service.Name}:{service.Port}"));
     }
 

@@ -23,7 +23,7 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
     private readonly Dictionary<Start, (string Server, ObservedCall Call)> _first = [];
     private readonly SortedDictionary<string, KvRequest> _latestCalls = new(StringComparer.Ordinal);
     private readonly Dictionary<ulong, (long Commands, long TimeMs)> _seeds = [];
-    private readonly IDecisions _choose = run.World.Decisions.Stream(Concern.Workload, 1);
+    private readonly IDecisions _choose = run.World.Decisions.Stream(Lanes.Cluster.ClassChecks);
 
     private string Server => run.World.Scheduler.Current?.Name ?? "a server";
 

@@ -28,7 +28,7 @@ internal sealed class ClassClient : RepeatingFaults
     public ClassClient(
         ScenarioRun run, SimCluster cluster, WorkloadSettings settings, ClassUnderTest tested, ClassHistory history,
         int number)
-        : base(run.World, settings.ThinkTime / settings.CallersPerClerk, Concern.Workload, number * 10)
+        : base(run.World, settings.ThinkTime / settings.CallersPerClerk, Lanes.Cluster.OfClient(number))
     {
         _run = run;
         _cluster = cluster;

@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Clients;
 /// In a cluster that keeps three voters, one clock is also wrong by a year, which the class's time must not follow.
 /// </summary>
 internal sealed class ClassClocks(SimWorld world, SimCluster cluster, SeedConfiguration configuration, bool isOn)
-    : RepeatingFaults(world, isOn ? configuration.Faults.Duration / Strikes : default, Concern.Clock, lane: -2)
+    : RepeatingFaults(world, isOn ? configuration.Faults.Duration / Strikes : default, Lanes.Cluster.ClassClocks)
 {
     private const int Strikes = 12;
 

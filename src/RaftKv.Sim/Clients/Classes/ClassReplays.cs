@@ -18,14 +18,14 @@ namespace RaftKv.Sim.Clients;
 internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(
         world, configuration.Class?.HistoryBytes > 0 ? configuration.Faults.Duration / Replays : default,
-        Concern.Workload, lane: 4)
+        Lanes.Cluster.ClassReplays)
 {
     private const string Property = "a replay of a server's files repeats its commands";
     private const int Replays = 4;
     private const int OperationsPerFailure = 20;
 
     private readonly Dictionary<(KnownCluster, Machine, string Directory), SimHistoryFolder> _folders = [];
-    private readonly IDecisions _failures = world.Decisions.Stream(Concern.Workload, lane: 6);
+    private readonly IDecisions _failures = world.Decisions.Stream(Lanes.Cluster.HistoryFailures);
     private LogIndex _committed;
 
     private int MaxBytes => configuration.Class?.HistoryBytes ?? 0;

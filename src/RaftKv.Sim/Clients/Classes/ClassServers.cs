@@ -32,13 +32,13 @@ internal sealed class ClassServers : RepeatingFaults
     public ClassServers(
         ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, ClassUnderTest tested,
         ClassReplays replays)
-        : base(run.World, configuration.Class?.DeployEvery ?? default, Concern.Workload, lane: 2)
+        : base(run.World, configuration.Class?.DeployEvery ?? default, Lanes.Cluster.Deployments)
     {
         _cluster = cluster;
         _replays = replays;
         _configuration = configuration;
-        _delays = run.World.Decisions.Stream(Concern.Workload, 3);
-        _shadows = run.World.Decisions.Stream(Concern.Workload, 7);
+        _delays = run.World.Decisions.Stream(Lanes.Cluster.ClassDelays);
+        _shadows = run.World.Decisions.Stream(Lanes.Cluster.Shadows);
         var checks = new CallChecks(run, tested);
         var heapBytesPerByte = RoomBytes == 0 ? 0 : new MemoryPolicy(MemoryLimitBytes).SmallStoreBytes / RoomBytes;
         _releases =

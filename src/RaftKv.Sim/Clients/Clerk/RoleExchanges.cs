@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Clients;
 
 /// <summary>Lets two users of the Clerks exchange their roles again and again, while their calls are open.</summary>
 internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUsers users, TimeSpan meanInterval)
-    : RepeatingFaults(world, meanInterval, Concern.Workload, lane: 5)
+    : RepeatingFaults(world, meanInterval, Lanes.Cluster.RoleExchanges)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
 

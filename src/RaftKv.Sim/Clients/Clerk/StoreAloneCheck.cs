@@ -26,7 +26,7 @@ internal sealed class StoreAloneCheck
 
     public StoreAloneCheck(SimWorld world, SeedConfiguration seed)
     {
-        var choose = world.Decisions.Stream(Concern.Workload, lane: int.MaxValue);
+        var choose = world.Decisions.Stream(Lanes.Cluster.StoreAlone);
         var settings = OperationSettings.DrawForStoreAlone(seed, choose);
         var model = new CheckedStore(world, settings);
         _scheduler = world.Scheduler;

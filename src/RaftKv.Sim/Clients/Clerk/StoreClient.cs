@@ -30,12 +30,12 @@ internal sealed class StoreClient : RepeatingFaults
     /// <param name="name">The name of the host.</param>
     /// <param name="number">The number of the client.</param>
     public StoreClient(SimWorld world, SimCluster cluster, SeedConfiguration configuration, string name, int number)
-        : base(world, IntervalOf(configuration), Concern.Workload, number * 10)
+        : base(world, IntervalOf(configuration), Lanes.Cluster.OfClient(number))
     {
         _cluster = cluster;
         _configuration = configuration;
         _number = number;
-        var choose = world.Decisions.Stream(Concern.Workload, (number * 10) + 1);
+        var choose = world.Decisions.Stream(Lanes.Cluster.OfClient(number, 1));
         _host = world.AddNode(name, _ => Connect(Draws(choose, 0)));
     }
 
@@ -85,8 +85,11 @@ internal sealed class StoreClient : RepeatingFaults
     }
 
     /// <summary>Runs an operation that is no incident.</summary>
-    public void Run(Func<Job, Task> operation) =>
-        _host.Post(() => Run(operation, World.Decisions.Stream(Concern.Workload, -_host.Index), null));
+    public void Run(Func<Job, Task> operation)
+    {
+        var lanes = _configuration.HasOwnLanes ? Lanes.Cluster.Errands : Lanes.Former.Errands;
+        _host.Post(() => Run(operation, World.Decisions.Stream(lanes[_host.Index]), null));
+    }
 
     /// <summary>Runs an operation as a part of the present incident.</summary>
     public void RunInIncident(Func<Job, Task> operation, IDecisions choose)

@@ -15,9 +15,6 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// </summary>
 internal sealed class EtcdWorkload : IWorkload
 {
-    /// <summary>The lane of the operations that faults ask for. Those of the callers begin at 10.</summary>
-    private const int InterruptionLane = 9;
-
     private readonly ScenarioRun _run;
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
@@ -46,7 +43,8 @@ internal sealed class EtcdWorkload : IWorkload
         _witness = _notes.Witness;
         for (var number = 1; number <= configuration.Workload.Clerks; number++)
         {
-            var lanes = Enumerable.Range(number * 10, configuration.Workload.CallersPerClerk).ToList();
+            var lanes = Enumerable.Range(0, configuration.Workload.CallersPerClerk)
+                .Select(caller => Lanes.Cluster.OfClient(number, caller)).ToList();
             _hosts.Add(AddClient($"c{number}", client => lanes.ForEach(
                 lane => _notes.Begin(Activity.Caller, () => CallAsync(client, lane)))));
         }
@@ -214,10 +212,10 @@ internal sealed class EtcdWorkload : IWorkload
     }
 
     /// <summary>Runs the planned operations of a caller, or random ones while there are faults.</summary>
-    private async Task CallAsync(EtcdClient client, int lane)
+    private async Task CallAsync(EtcdClient client, Lane lane)
     {
         var incidents = _world.Decisions.Incidents;
-        foreach (var planned in incidents.PlanOf(Concern.Workload, lane) ?? Draw(lane))
+        foreach (var planned in incidents.PlanOf(lane) ?? Draw(lane))
         {
             incidents.Announce(planned);
             await client.WaitAsync(new TimeSpan(Math.Max(0, planned.AtTicks - _world.Now.Ticks)));
@@ -256,7 +254,7 @@ internal sealed class EtcdWorkload : IWorkload
 
     private void Interrupt(Func<Operation, Task> run)
     {
-        var operation = new Operation(_interrupter!, new(Concern.Workload, InterruptionLane, ++_interruptions));
+        var operation = new Operation(_interrupter!, Lanes.Cluster.Interruptions.Incident(++_interruptions));
         operation.Client.Host.Post(() => _notes.Begin(Activity.Caller, () => run(operation)));
     }
 
@@ -288,9 +286,9 @@ internal sealed class EtcdWorkload : IWorkload
         await reading;
     }
 
-    private IEnumerable<PlannedIncident> Draw(int lane)
+    private IEnumerable<PlannedIncident> Draw(Lane lane)
     {
-        var (think, configuration) = (_world.Decisions.Stream(Concern.Workload, lane), _notes.Configuration);
+        var (think, configuration) = (_world.Decisions.Stream(lane), _notes.Configuration);
         for (var number = 1; ; number++)
         {
             // Until the first election, every call would fail.
@@ -298,7 +296,7 @@ internal sealed class EtcdWorkload : IWorkload
                 + think.Exponential("think", configuration.Workload.ThinkTime);
             if (at >= _notes.End)
                 yield break;
-            yield return new PlannedIncident(new(Concern.Workload, lane, number), at.Ticks);
+            yield return new PlannedIncident(lane.Incident(number), at.Ticks);
         }
     }
 

@@ -16,7 +16,7 @@ internal sealed class CrashPoints(SimWorld world, Machine machine, KvServer serv
     /// <summary>A check reads the whole log, so each start of a server gets only a few.</summary>
     private const int MostChecks = 6;
 
-    private readonly IDecisions _choose = world.Decisions.Stream(Concern.Crash, lane: int.MaxValue - machine.Id);
+    private readonly IDecisions _choose = world.Decisions.Stream(Lanes.Cluster.CrashPoints[machine.Id - 1]);
     private int _nameChanges = machine.Disk.Volume.NameChanges;
     private int _checks;
 

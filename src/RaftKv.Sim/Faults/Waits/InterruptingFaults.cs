@@ -7,8 +7,8 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>The interruptions that arrive within a round trip, so that they can meet even the shortest wait.</summary>
 internal abstract class InterruptingFaults(
-    SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, int lane)
-    : FaultInjector(world, Concern.Crash, lane)
+    SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, Lane lane)
+    : FaultInjector(world, lane)
 {
     protected SimCluster Cluster => cluster;
 

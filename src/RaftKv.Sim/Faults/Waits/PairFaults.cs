@@ -25,10 +25,10 @@ internal sealed class PairFaults : InterruptingFaults
 
     public PairFaults(
         SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, Causes causes)
-        : base(world, cluster, configuration, clients, lane: 10)
+        : base(world, cluster, configuration, clients, Lanes.Cluster.PairFaults)
     {
         _causes = causes;
-        _aim = world.Decisions.Stream(Concern.Crash, lane: 11);
+        _aim = world.Decisions.Stream(Lanes.Cluster.PairAims);
         if (configuration.ClusterFaults.AimsAtPairs)
             cluster.Waits.Start();
     }

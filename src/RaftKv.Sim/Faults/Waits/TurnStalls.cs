@@ -27,11 +27,11 @@ internal sealed class TurnStalls : RepeatingFaults
     private Process? _pausesNext;
 
     public TurnStalls(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-        : base(world, configuration.ClusterFaults.StallsEvery, Concern.Clock, lane: -42)
+        : base(world, configuration.ClusterFaults.StallsEvery, Lanes.Cluster.TurnStalls)
     {
         _cluster = cluster;
         _configuration = configuration;
-        _delays = world.Decisions.Stream(Concern.Clock, lane: -43);
+        _delays = world.Decisions.Stream(Lanes.Cluster.TurnDelays);
         if (configuration.ClusterFaults is not { StallsEvery.Ticks: 0, TurnsTakeTime: false, AimsAtPairs: false })
             cluster.ServerStarted += (host, server, _, _) => Attach(cluster.Machines[host], server);
     }

@@ -12,10 +12,10 @@ namespace RaftKv.Sim.Faults;
 /// </summary>
 internal sealed class WaitFaults(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients, MembershipFaults membership)
-    : InterruptingFaults(world, cluster, configuration, clients, lane: 8)
+    : InterruptingFaults(world, cluster, configuration, clients, Lanes.Cluster.WaitFaults)
 {
     private readonly PlatformWaits _waits = new();
-    private readonly IDecisions _aim = world.Decisions.Stream(Concern.Crash, lane: 9);
+    private readonly IDecisions _aim = world.Decisions.Stream(Lanes.Cluster.WaitAims);
     private (Term Term, LogIndex Index) _lastEntry;
     private object? _target;
     private TimeSpan _pausesUntil;
