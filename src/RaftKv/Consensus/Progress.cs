@@ -31,6 +31,7 @@ public sealed class Progress
     internal Progress(NodeId id, RaftOptions options)
     {
         Id = id;
+        Contact = new FollowerContact(this, options);
         Inflights = new Inflights(options.MaxInflightAppends, options.MaxInflightBytes);
         SnapshotProgress = new SnapshotProgress(options);
     }
@@ -72,15 +73,9 @@ public sealed class Progress
     /// The time of the follower's last response, in ticks; before the first response, when the leader took over.
     /// </summary>
     /// <remarks>While a long message keeps the follower from responding, its progress counts as a response.</remarks>
-    public long AnsweredAt => Math.Max(LastMessageAt, FollowedAt);
+    public long AnsweredAt => Contact.AnsweredAt;
 
-    /// <summary>Like <see cref="AnsweredAt"/>, but the messages of other groups do not count.</summary>
-    internal long LastMessageAt { get; private set; }
-
-    /// <summary>
-    /// The later of when the follower's last answered round began, and when the data ahead of the next one advanced.
-    /// </summary>
-    internal long FollowedAt { get; private set; } = long.MinValue;
+    internal FollowerContact Contact { get; }
 
     internal Inflights Inflights { get; }
 
@@ -102,20 +97,18 @@ public sealed class Progress
     internal void Restart(LogIndex lastIndex, long firstNumber, long now)
     {
         Match = LogIndex.Zero;
-        FollowedAt = long.MinValue;
-        (Round, LastMessageAt, Condition) = (0, now, NoticeKind.FollowerReplicates);
+        Contact.Restart(now);
+        Round = 0;
+        Condition = NoticeKind.FollowerReplicates;
         (IsBlank, HasLostEntries, IsRemoved) = (false, false, false);
         _catchUp.Restart(lastIndex, now);
         Probe(lastIndex.Next, firstNumber);
     }
 
-    internal void Answered(long round, long now) => (Round, LastMessageAt) = (Math.Max(Round, round), now);
-
-    /// <summary>A follower that has lost its data helps to commit nothing, so it keeps no leader in place.</summary>
-    internal void Followed(long at)
+    internal void Answered(long round, long now)
     {
-        if (!IsBlank && !HasLostEntries)
-            FollowedAt = Math.Max(FollowedAt, at);
+        Round = Math.Max(Round, round);
+        Contact.Heard(now);
     }
 
     internal void ProbeSent(long number) => ProbeNumber = number;

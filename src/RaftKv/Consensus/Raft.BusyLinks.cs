@@ -17,7 +17,7 @@ public sealed partial class Raft
     internal bool IsOverdue(NodeId peer, long now)
     {
         var due = now - _options.HeartbeatInterval.Ticks;
-        return Role == Role.Leader ? Follower(peer)?.FollowedAt < due : peer == Leader && _lastContact < due;
+        return Role == Role.Leader ? Follower(peer)?.Contact.FollowedAt < due : peer == Leader && _lastContact < due;
     }
 
     private void OnLinkBusy(NodeId peer, Term term)
@@ -37,7 +37,7 @@ public sealed partial class Raft
         else if (MayWaitBehindOtherGroups(_lastMessageAt))
         {
             _lastContact = _now;
-            RestartElectionTimer();
+            _electionTimer.Restart(_now);
         }
     }
 
@@ -45,24 +45,14 @@ public sealed partial class Raft
     {
         if (term == Term)
         {
-            follower.Answered(0, _now);
-            follower.Followed(_now);
+            follower.Contact.Heard(_now);
+            follower.Contact.DataAdvanced(_now);
             ExtendTransfer(follower);
         }
-        else if (MayWaitBehindOtherGroups(follower.LastMessageAt))
+        else if (MayWaitBehindOtherGroups(follower.Contact.LastMessageAt))
         {
-            follower.Followed(_now);
+            follower.Contact.DataAdvanced(_now);
         }
-    }
-
-    /// <summary>
-    /// The heartbeats that have piled up behind a backlog need the link, too. Each response earns a quarter of an
-    /// interval. So responses that catch up quickly keep the leader, and those that are merely late do not.
-    /// </summary>
-    private void NoteNextRound(Progress follower, long round)
-    {
-        var earned = Math.Min(_now, follower.FollowedAt + (_options.HeartbeatInterval.Ticks / 4));
-        follower.Followed(Math.Max(earned, _rounds.BegunAt(round)));
     }
 
     /// <summary>

@@ -54,6 +54,6 @@ public sealed partial class Raft
     {
         ForgetLeader();
         Role = Role.Follower;
-        RestartElectionTimer();
+        _electionTimer.Restart(_now);
     }
 }

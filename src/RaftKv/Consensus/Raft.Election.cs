@@ -3,11 +3,9 @@ namespace RaftKv.Consensus;
 // Elections: paper §5.2 and §5.4.1.
 public sealed partial class Raft
 {
-    private const int TimeoutSteps = 1 << 16;
     private const long NoElection = -1;
 
-    private long _electionTimeout;
-    private long _electionDeadline;
+    private readonly ElectionTimer _electionTimer;
     private long _electionNumber = NoElection;
     private long _repeatVoteRequestsAt;
     private bool _isTransfer;
@@ -34,30 +32,17 @@ public sealed partial class Raft
         _opening = data;
     }
 
-    /// <summary>
-    /// Draws the time-out for this term from [T, 2T), so that candidates rarely collide twice. A lower priority adds
-    /// further time-outs.
-    /// </summary>
-    private void DrawElectionTimeout()
-    {
-        var shortest = _options.ElectionTimeout.Ticks;
-        _electionTimeout = shortest + (shortest * _random(TimeoutSteps) / TimeoutSteps)
-            + (shortest * (RaftOptions.HighestPriority - _options.ElectionPriority));
-    }
-
-    private void RestartElectionTimer() => _electionDeadline = _now + _electionTimeout;
-
     private void EnterTerm(Term term, NodeId vote)
     {
         (Term, VotedFor) = (term, vote);
-        DrawElectionTimeout();
+        _electionTimer.DrawTimeout();
     }
 
     private void BecomeFollower()
     {
         // Only a former leader restarts the timer. A candidate that cannot win must not keep the others from trying.
         if (Role == Role.Leader)
-            RestartElectionTimer();
+            _electionTimer.Restart(_now);
         Role = Role.Follower;
         Leader = NodeId.None;
     }
@@ -72,7 +57,7 @@ public sealed partial class Raft
         Role = Role.Candidate;
         Leader = NodeId.None;
         EnterTerm(Term.Next, Id);
-        RestartElectionTimer();
+        _electionTimer.Restart(_now);
         // This server's own vote counts, and the requests are sent, when term and vote are durable.
         _votes.Clear();
         _electionNumber = ++_lastNumber;
@@ -87,7 +72,7 @@ public sealed partial class Raft
     private void AskForVotes()
     {
         // After a whole turn, the repetition would meet the next candidate's first request, and split the vote.
-        var halfTurn = Math.Max(1, CandidateTicks / 2);
+        var halfTurn = Math.Max(1, _electionTimer.TurnTicks / 2);
         _repeatVoteRequestsAt = _now
             + (IsReplacingLeader && Role == Role.PreCandidate ? halfTurn : _options.HeartbeatInterval.Ticks);
         var after = Gate();
@@ -125,7 +110,7 @@ public sealed partial class Raft
             VotedFor = message.From;
             // Stop our own candidacy so that it does not compete with the server we vote for.
             Role = Role.Follower;
-            RestartElectionTimer();
+            _electionTimer.Restart(_now);
         }
 
         Send(new Message(Id, message.From, Term, message.Number, new VoteReply(granted)), Gate());
@@ -142,7 +127,7 @@ public sealed partial class Raft
         var hasSameLog = request.LastLogIndex == Log.LastIndex && request.LastLogTerm == Log.LastTerm;
         var goesFirst = hasSameLog ? rival < Id : IsUpToDate(request.LastLogIndex, request.LastLogTerm);
         if (goesFirst)
-            _electionDeadline = _now + ((_electionTimeout + _options.ElectionTimeout.Ticks) * DiskStretch);
+            _electionTimer.WaitForRival(_now, DiskStretch);
     }
 
     /// <summary>
@@ -155,7 +140,7 @@ public sealed partial class Raft
     private void OnVoteDurable()
     {
         // Rivals would grant a pre-vote at once, and the next term would waste the votes that are still being flushed.
-        _electionDeadline = Math.Max(_electionDeadline, _now + (_electionTimeout * DiskStretch));
+        _electionTimer.WaitForVotes(_now, DiskStretch);
         if (Role == Role.Candidate)
             CountVote(Id, granted: true);
     }
@@ -180,7 +165,7 @@ public sealed partial class Raft
     private void ResumeElection()
     {
         Role = Role.Candidate;
-        RestartElectionTimer();
+        _electionTimer.Restart(_now);
     }
 
     private void CountVote(NodeId voter, bool granted)
@@ -203,7 +188,7 @@ public sealed partial class Raft
         LeaderChanges++;
         Role = Role.Leader;
         Leader = Id;
-        _hurryUntil = long.MinValue;
+        _electionTimer.EndHurry();
         ForgetRemovedMembers();
         _rounds.Restart(_now);
         _lease.Restart();
@@ -223,7 +208,7 @@ public sealed partial class Raft
         Role = Role.Follower;
         Leader = _lastLeader = leader;
         _lastContact = _lastMessageAt = _now;
-        _hurryUntil = long.MinValue;
-        RestartElectionTimer();
+        _electionTimer.EndHurry();
+        _electionTimer.Restart(_now);
     }
 }

@@ -7,11 +7,8 @@ public sealed partial class Raft
     /// <summary>The last term whose leader has declared that it takes no lease. A restart forgets it.</summary>
     private Term _termWithoutLease;
 
-    /// <summary>When this server stops hurrying. Any message from a leader ends that at once.</summary>
-    private long _hurryUntil = long.MinValue;
-
     /// <summary>Whether this server knows that it has no leader, and expects another one within milliseconds.</summary>
-    internal bool IsReplacingLeader => Leader == NodeId.None && _now < _hurryUntil;
+    internal bool IsReplacingLeader => Leader == NodeId.None && _electionTimer.IsHurrying(_now);
 
     /// <summary>Whether a request can count on a leader, now or after a failover.</summary>
     internal bool ExpectsLeader => Leader != NodeId.None || IsReplacingLeader;
@@ -19,9 +16,6 @@ public sealed partial class Raft
     /// <summary>Whether this server has missed two heartbeats in a row, so that an election may be near.</summary>
     internal bool MissesLeader(long now) =>
         Role != Role.Leader && now - _lastContact >= 2 * _options.HeartbeatInterval.Ticks;
-
-    /// <summary>The time between two candidates. It is enough for a pre-vote, so they rarely split the vote.</summary>
-    private long CandidateTicks => Math.Max(1, _options.HeartbeatInterval.Ticks / 6);
 
     /// <param name="server">The server that refuses connections; none at the start of this one.</param>
     private void OnGone(NodeId server)
@@ -35,17 +29,13 @@ public sealed partial class Raft
         if (server != NodeId.None)
             Report(NoticeKind.LeaderGone, server);
         Leader = NodeId.None;
-        _hurryUntil = _now + _options.ElectionTimeout.Ticks;
-        var voters = Configuration.Voters.Where(voter => voter != server).ToArray();
-        var rank = voters.Count(voter => voter < Id)
-            + (voters.Length * (RaftOptions.HighestPriority - _options.ElectionPriority));
-        _electionDeadline = Math.Min(_electionDeadline, _now + (rank * CandidateTicks));
+        _electionTimer.Hurry(_now, [.. Configuration.Voters.Where(voter => voter != server)]);
     }
 
     /// <summary>Gives a candidate that has this server's pre-vote the time to ask for the vote.</summary>
     private void YieldToCandidate()
     {
         if (IsReplacingLeader && Role == Role.Follower)
-            _electionDeadline = Math.Max(_electionDeadline, _now + _options.HeartbeatInterval.Ticks);
+            _electionTimer.WaitForCandidate(_now);
     }
 }

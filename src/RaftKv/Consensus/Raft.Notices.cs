@@ -31,7 +31,7 @@ public sealed partial class Raft
         Report(NoticeKind.LoopLate, value: late);
         _durability.RestartClock(now);
         foreach (var follower in _followers)
-            follower.Answered(0, now);
+            follower.Contact.Heard(now);
     }
 
     /// <summary>Reports each follower whose condition has changed since the last round.</summary>

@@ -19,8 +19,8 @@ public sealed partial class Raft
         Role = Role.PreCandidate;
         // Clients need not wait for this leader any more.
         ForgetLeader();
-        DrawElectionTimeout();
-        RestartElectionTimer();
+        _electionTimer.DrawTimeout();
+        _electionTimer.Restart(_now);
         _preVotes.Clear();
         _lastPreElection++;
         AskForVotes();

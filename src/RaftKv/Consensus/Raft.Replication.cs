@@ -154,7 +154,7 @@ public sealed partial class Raft
         if (!AnswersRequest(message) || reply.Round > _rounds.Last)
             return;
         if (reply.Round > follower.Round && !reply.IsBlank)
-            NoteNextRound(follower, reply.Round);
+            follower.Contact.RoundAnswered(_rounds.BegunAt(reply.Round), _now);
         // A follower that has lost its disk may have voted for another leader. Its response confirms no round.
         follower.Answered(reply.IsBlank || follower.HasLostEntries ? 0 : reply.Round, _now);
         ConfirmRounds();
@@ -183,7 +183,7 @@ public sealed partial class Raft
         if (advances)
             ExtendTransfer(follower);
         if (advances && follower.Round < _rounds.Last)
-            follower.Followed(_now);
+            follower.Contact.DataAdvanced(_now);
         // The log was compacted beyond the snapshot that the follower has received. Send the newest one next.
         if (follower.State == ReplicationState.Snapshot && follower.SnapshotProgress.Snapshot.Index <= follower.Match)
             follower.SendSnapshot(Snapshot, _configurations.At(Snapshot.Index), _lastNumber + 1);

@@ -34,10 +34,6 @@ public sealed partial class Raft
     /// <summary>
     /// Whether this leader has lost its quorum. Then it cannot commit, and its clients should find another leader.
     /// </summary>
-    /// <remarks>
-    /// A round may queue behind entries, so it is enough that these advance. A response that is merely late does not
-    /// count, or a leader behind a very delayed link would never leave.
-    /// </remarks>
     private bool HasLostQuorum =>
         _options.CheckQuorum && _now - _rounds.ConfirmedAt >= _options.ElectionTimeout.Ticks
         && Configuration.Reached(_followedAt) <= _now - _options.ElectionTimeout.Ticks;

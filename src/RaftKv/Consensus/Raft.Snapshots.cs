@@ -101,7 +101,7 @@ public sealed partial class Raft
     {
         if (!AnswersRequest(message))
             return;
-        follower.Answered(0, _now);
+        follower.Contact.Heard(_now);
         var reply = message.SnapshotReply;
         if (reply.Installed)
         {
@@ -177,7 +177,7 @@ public sealed partial class Raft
             Role = Role.Follower;
         // A learner's timer may have run out long ago. As a voter, it would then start an election at once.
         else if (!couldCampaign)
-            RestartElectionTimer();
+            _electionTimer.Restart(_now);
     }
 
     private void ReplyInstalled(in Message message)

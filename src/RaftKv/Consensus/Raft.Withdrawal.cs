@@ -14,7 +14,6 @@ public sealed partial class Raft
     {
         IsWithdrawn = true;
         BecomeFollower();
-        _electionDeadline = long.MaxValue;
-        _hurryUntil = long.MinValue;
+        _electionTimer.Stop();
     }
 }

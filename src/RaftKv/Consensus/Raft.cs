@@ -15,7 +15,6 @@ namespace RaftKv.Consensus;
 public sealed partial class Raft
 {
     private readonly RaftOptions _options;
-    private readonly RandomBelow _random;
     private readonly Ballot _votes = new();
     private readonly Ballot _preVotes = new();
     private readonly Func<NodeId, long> _matchOf;
@@ -37,12 +36,12 @@ public sealed partial class Raft
     {
         options.Validate();
         _options = options;
-        _random = random;
+        _electionTimer = new ElectionTimer(options, random);
         _now = now;
         _matchOf = voter => MatchIndex(voter).Value;
         _roundOf = voter => voter == Id ? _rounds.Last : Follower(voter)?.Round ?? 0;
         _answeredAt = voter => Follower(voter)?.AnsweredAt ?? long.MinValue;
-        _followedAt = voter => voter == Id ? _now : Follower(voter)?.FollowedAt ?? long.MinValue;
+        _followedAt = voter => voter == Id ? _now : Follower(voter)?.Contact.FollowedAt ?? long.MinValue;
         _lease = new Lease(options);
         // After a restart, assume a leader was heard just now: it may still hold a lease.
         _lastContact = now;
@@ -61,7 +60,7 @@ public sealed partial class Raft
         _pace = new SnapshotPace(options.SnapshotBytesPerSecond);
         EnterTerm(recovered.HardState.Term, recovered.HardState.VotedFor);
         Role = Role.Follower;
-        RestartElectionTimer();
+        _electionTimer.Restart(_now);
         CheckInvariants();
     }
 
@@ -130,14 +129,14 @@ public sealed partial class Raft
     /// The time for the next <see cref="Input.TimePassed"/> in ticks; <see cref="long.MaxValue"/>: never.
     /// </summary>
     public long NextDeadline => Role is Role.PreCandidate or Role.Candidate
-        ? Math.Min(_electionDeadline, _repeatVoteRequestsAt)
-        : Role != Role.Leader ? CanCampaign || Leader != NodeId.None ? _electionDeadline : long.MaxValue
+        ? Math.Min(ElectionDeadline, _repeatVoteRequestsAt)
+        : Role != Role.Leader ? CanCampaign || Leader != NodeId.None ? ElectionDeadline : long.MaxValue
         : _followers.Length == 0 ? long.MaxValue
         : _isPaced ? Math.Min(_heartbeatDeadline, _pace.OpensAt)
         : _heartbeatDeadline;
 
     /// <summary>The time of this server's next election, unless it hears a leader, leads or is not a voter.</summary>
-    internal long ElectionDeadline => _electionDeadline;
+    internal long ElectionDeadline => _electionTimer.Deadline;
 
     /// <summary>
     /// The configuration that applied at a position. The position must not be before <see cref="Snapshot"/>.
@@ -228,13 +227,13 @@ public sealed partial class Raft
             return;
         if (Role == Role.Leader)
             Beat();
-        else if (_now < _electionDeadline)
+        else if (_now < ElectionDeadline)
             AskForVotes();
         else if (!CanCampaign)
             // Forget the silent leader, so that clients are no longer sent to it.
             ForgetLeader();
         else if (IsFlushingVote && Leader == NodeId.None)
-            RestartElectionTimer();
+            _electionTimer.Restart(_now);
         else if (DiskHangs)
             PostponeElection();
         else if (_options.PreVote)
