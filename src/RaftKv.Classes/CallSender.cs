@@ -15,7 +15,7 @@ internal sealed class CallSender(
         var request = method.Encode(arguments, replicated.CallerRules);
         try
         {
-            return await execute(request, cancellationToken);
+            return await execute(request, cancellationToken).OnLoopOrPool();
         }
         catch (KvRejectedException full) when (full.Refusal == KvRefusal.OutOfSpace)
         {
@@ -29,10 +29,10 @@ internal sealed class CallSender(
         catch (KvRejectedException rejection) when (replicated.Schema is not null && rejection.Refusal is null)
         {
             // The client's own version may just have begun, so the same bytes get a second attempt, too.
-            var version = await AskForVersionAsync(cancellationToken);
+            var version = await AskForVersionAsync(cancellationToken).OnLoopOrPool();
             if (version.Number > replicated.Newest.Number || TryConvert(method, request, version) is not { } older)
                 throw;
-            return await execute(older, cancellationToken);
+            return await execute(older, cancellationToken).OnLoopOrPool();
         }
     }
 
@@ -55,7 +55,7 @@ internal sealed class CallSender(
     {
         try
         {
-            var answer = await execute(HostedVersion.Question, cancellationToken);
+            var answer = await execute(HostedVersion.Question, cancellationToken).OnLoopOrPool();
             return HostedVersion.Decode(answer.Value.GetValueOrDefault().Span);
         }
         catch (KvRejectedException)

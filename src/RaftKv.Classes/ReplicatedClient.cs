@@ -58,7 +58,7 @@ public sealed class ReplicatedClient<T>
     /// <exception cref="InvalidDataException">The method has run, but this code cannot read its result.</exception>
     public async Task<TResult> CallAsync<TResult>(
         Expression<Func<T, TResult>> call, CancellationToken cancellationToken = default) =>
-        (TResult)(await SendAsync(call, cancellationToken))!;
+        (TResult)(await SendAsync(call, cancellationToken).OnLoopOrPool())!;
 
     /// <summary>Runs a command without a result on the servers.</summary>
     /// <inheritdoc cref="CallAsync{TResult}"/>
@@ -76,7 +76,8 @@ public sealed class ReplicatedClient<T>
         var (method, arguments) = ParseQuery(call);
         var reads = new ReadOptions { Consistency = ReadConsistency.Stale, Servers = LocalServer };
         var sender = new CallSender(_class, (request, token) => _clerk.ReadAsync(request, reads, token));
-        return (TResult)method.ValueOf(await sender.SendAsync(method, arguments, cancellationToken), _class.Rules)!;
+        var result = await sender.SendAsync(method, arguments, cancellationToken).OnLoopOrPool();
+        return (TResult)method.ValueOf(result, _class.Rules)!;
     }
 
     /// <summary>Waits until a query is true. It may be false again when the caller goes on.</summary>
@@ -84,7 +85,7 @@ public sealed class ReplicatedClient<T>
     /// <exception cref="OperationCanceledException">The token is canceled, or the host begins to stop.</exception>
     public async Task WaitUntilAsync(Expression<Func<T, bool>> query, CancellationToken cancellationToken = default)
     {
-        await foreach (var isTrue in WatchAsync(query, cancellationToken))
+        await foreach (var isTrue in WatchAsync(query, cancellationToken).OnLoopOrPool())
         {
             if (isTrue)
                 return;
@@ -118,7 +119,7 @@ public sealed class ReplicatedClient<T>
             KvResult result;
             try
             {
-                result = await sender.SendAsync(method, arguments, ending.Token);
+                result = await sender.SendAsync(method, arguments, ending.Token).OnLoopOrPool();
             }
             catch (Exception end)
                 when (ending.IsCancellationRequested && end is (OperationCanceledException or ObjectDisposedException))
@@ -148,7 +149,8 @@ public sealed class ReplicatedClient<T>
     {
         ArgumentNullException.ThrowIfNull(call);
         var (method, arguments) = _class.Parse(call);
-        var result = await _calls.SendAsync(method, [.. arguments.Select(CallExpressions.Evaluate)], cancellationToken);
+        object?[] values = [.. arguments.Select(CallExpressions.Evaluate)];
+        var result = await _calls.SendAsync(method, values, cancellationToken).OnLoopOrPool();
         return method.ValueOf(result, _class.Rules);
     }
 }

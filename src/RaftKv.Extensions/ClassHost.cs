@@ -18,7 +18,7 @@ namespace RaftKv.Extensions;
 /// <summary>Runs the server of a replicated class in a .NET host. It starts and stops like any node.</summary>
 internal sealed partial class ClassHost(
     ClassHostOptions options, KvServerOptions server, OwnCluster cluster, ILoggerFactory logging,
-    IHostApplicationLifetime lifetime)
+    IHostApplicationLifetime lifetime, IMeterFactory? meters)
     : IHostedLifecycleService, IHealthCheck, IDisposable
 {
     /// <summary>A stop takes up to two election time-outs, unless a command holds up the loop.</summary>
@@ -56,7 +56,7 @@ internal sealed partial class ClassHost(
         try
         {
             await OnLoopAsync(options.Start == ClassStart.RecoverWithDataLoss ? RecoverAsync : ServeAsync)
-                .WaitAsync(cancellationToken);
+                .WaitAsync(cancellationToken).ConfigureAwait(false);
         }
         catch (MissingStorageException missing) when (options.Start != ClassStart.Auto)
         {
@@ -79,25 +79,25 @@ internal sealed partial class ClassHost(
     /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        await Clerk.DisposeAsync();
+        await Clerk.DisposeAsync().ConfigureAwait(false);
         if (Interlocked.Exchange(ref _node, null) is not { } node || _fault.Task.IsCompleted)
             return;
         var timeout = server.Replica.Raft.ElectionTimeout * TimeoutsToStop;
-        await OnLoopAsync(_ => node.StopAsync()).WaitAsync(timeout, CancellationToken.None);
+        await OnLoopAsync(_ => node.StopAsync()).WaitAsync(timeout, CancellationToken.None).ConfigureAwait(false);
     }
 
     public async Task<HealthCheckResult> CheckHealthAsync(
         HealthCheckContext context, CancellationToken cancellationToken = default)
     {
         if (_waitsForCluster && !_fault.Task.IsCompleted)
-            return HealthCheckResult.Unhealthy($"the server of {_name} waits for the other members; see its log");
+            return context.Failure($"the server of {_name} waits for the other members; see its log");
         if (_health is null || _fault.Task.IsCompleted)
-            return HealthCheckResult.Unhealthy($"the server of {_name} does not run");
-        var report = await _health.ReadyPageAsync(query: "");
+            return context.Failure($"the server of {_name} does not run");
+        var report = await _health.ReadyPageAsync(query: "").ConfigureAwait(false);
         var failures = report.Results.Where(result => result.Problem is not null).Select(result => result.Failure);
         var conflict = cluster.Conflict;
         if (!report.IsHealthy)
-            return HealthCheckResult.Unhealthy(string.Join("; ", failures.Append(conflict).OfType<string>()));
+            return context.Failure(string.Join("; ", failures.Append(conflict).OfType<string>()));
         return conflict is null ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(conflict);
     }
 
@@ -143,7 +143,8 @@ internal sealed partial class ClassHost(
         if (server.KeyValue.Class!.Newest.Number == 0)
             LogUnversioned(_log, _name);
         var replicated = (ReplicatedClass)server.KeyValue.Class;
-        _ownMeter = new Meter(new MeterOptions(replicated.Type.FullName!) { Scope = this });
+        // The host's listeners ignore a meter whose scope is not the host's factory.
+        _ownMeter = new Meter(new MeterOptions(replicated.Type.FullName!) { Scope = meters });
         replicated.Telemetry = (logging.CreateLogger(replicated.Type), _ownMeter);
         _threads = new ClassThreads(_name);
         var serving = new ClassServing
@@ -179,7 +180,7 @@ internal sealed partial class ClassHost(
         _node = node;
         cluster.Follow(node, options.Members.Values, platform, _log);
         _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = node.Server.Node.Health };
-        _meter = new KvServerMeter(node.Server, scope: this);
+        _meter = new KvServerMeter(node.Server, scope: meters);
         LogServing(_log, node.Options.Replica.Raft.Id, server.ClusterId, _name, server.Address);
         return node;
     }
@@ -224,7 +225,7 @@ internal sealed partial class ClassHost(
             await action(platform);
             return true;
         });
-        if (await Task.WhenAny(running, _fault.Task) != running)
+        if (await Task.WhenAny(running, _fault.Task).ConfigureAwait(false) != running)
             throw new InvalidOperationException($"The server of {_name} has stopped.", await _fault.Task);
         await running;
     }

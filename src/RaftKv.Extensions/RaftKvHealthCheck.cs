@@ -17,11 +17,11 @@ internal sealed class RaftKvHealthCheck(Clerk clerk, TimeSpan timeout) : IHealth
         }
         catch (ClerkException failure)
         {
-            return HealthCheckResult.Unhealthy(failure.Message);
+            return context.Failure(failure.Message);
         }
         catch (OperationCanceledException) when (!cancellationToken.IsCancellationRequested)
         {
-            return HealthCheckResult.Unhealthy("The servers answer, but no leader has named the members in time.");
+            return context.Failure("The servers answer, but no leader has named the members in time.");
         }
     }
 

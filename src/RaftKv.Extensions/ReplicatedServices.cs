@@ -1,5 +1,7 @@
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
@@ -30,6 +32,17 @@ public static partial class ReplicatedServices
     /// <exception cref="InvalidOperationException">An option is unknown, or has another type.</exception>
     /// <exception cref="FormatException">An address is not of the form host:port.</exception>
     public static IServiceCollection AddReplicated<T>(this IServiceCollection services, IConfiguration configuration)
+        where T : class, new() => services.AddReplicated<T>(configuration, failureStatus: null, tags: null);
+
+    /// <summary>Adds a server like the other overload, with settings for its health check.</summary>
+    /// <typeparam name="T">The class.</typeparam>
+    /// <param name="services">The services of a host.</param>
+    /// <param name="configuration">The server's section of the configuration.</param>
+    /// <param name="failureStatus">What the health check reports when it fails. Default: unhealthy.</param>
+    /// <param name="tags">The tags by which an endpoint selects the health check.</param>
+    public static IServiceCollection AddReplicated<T>(
+        this IServiceCollection services, IConfiguration configuration, HealthStatus? failureStatus = null,
+        IEnumerable<string>? tags = null)
         where T : class, new()
     {
         var options = ClassHostOptions.Read(configuration);
@@ -42,7 +55,7 @@ public static partial class ReplicatedServices
             WarnOfSharedId(own, provider.GetServices<HostedCluster>(), logging.CreateLogger("RaftKv.Node"));
             return new ClassHost(
                 options, server, new OwnCluster(options.DataDirectory), logging,
-                provider.GetRequiredService<IHostApplicationLifetime>());
+                provider.GetRequiredService<IHostApplicationLifetime>(), provider.GetService<IMeterFactory>());
         });
         services.AddKeyedSingleton(typeof(T), (provider, _) => HostOf(provider).Clerk);
         services.AddSingleton<IHostedService>(HostOf);
@@ -51,7 +64,7 @@ public static partial class ReplicatedServices
             LocalServer = [server.Address],
             Stopping = provider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping,
         });
-        services.AddHealthChecks().Add(new(typeof(T).Name, HostOf, failureStatus: null, tags: null));
+        services.AddHealthChecks().Add(new(typeof(T).Name, HostOf, failureStatus, tags));
         return services;
 
         static ClassHost HostOf(IServiceProvider provider) => provider.GetRequiredKeyedService<ClassHost>(typeof(T));

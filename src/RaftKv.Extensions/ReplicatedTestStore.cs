@@ -17,7 +17,7 @@ public static class ReplicatedTestStore
             // The time of a test stands still, so a pause would never end.
             // There are no other members to ask, and each look makes it slower to skip days.
             ClassServing = new ClassServing { Pause = TimeSpan.Zero, CheckEvery = TimeSpan.FromMinutes(10) },
-        }));
+        }).ConfigureAwait(false));
 }
 
 /// <summary>The real server of a class, in memory. Its time stands still unless the test advances it.</summary>

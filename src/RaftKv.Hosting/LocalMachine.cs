@@ -101,7 +101,7 @@ public sealed class LocalMachine : IDisposable
         ArgumentNullException.ThrowIfNull(action);
         var done = new TaskCompletionSource<TResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         _loop.Post(_ => Begin(), null);
-        return await done.Task;
+        return await done.Task.ConfigureAwait(false);
 
         async void Begin()
         {

@@ -37,7 +37,8 @@ internal sealed class LoopThread : NodeLoop, IThreadedLoop, IDisposable
         Turns = new TurnDurations(TimeProvider.System);
         var thread = new Thread(Run) { Name = name, IsBackground = true };
         _threadId = thread.ManagedThreadId;
-        thread.Start();
+        // The loop serves all callers, so it must not inherit the trace and the log scopes of its creator.
+        thread.UnsafeStart();
     }
 
     /// <summary>The clock whose timers run on this loop.</summary>
