@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;
@@ -70,6 +71,26 @@ public sealed class SlowApplyingTests
         },
         hasOwnHosts: true);
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_stalled_leader_that_is_elected_again_hands_over_again(bool recovers) => Run(async (rig, cluster) =>
+    {
+        var slow = cluster.Leader;
+        for (var round = 0; round < 4; round++)
+        {
+            var hold = ApplyHold.On(slow.Replica);
+            _ = slow.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask();
+            await rig.UntilAsync(() => slow.Replica.Raft.Role != Role.Leader, _timeout * 5);
+            if (recovers)
+                hold.Dispose();
+            await rig.SleepAsync(_timeout);
+            await cluster.Leader.Replica.TransferAsync(slow.Replica.Raft.Id);
+            await rig.SleepAsync(_timeout / 3);
+            Assert.Same(slow, cluster.Leader);
+        }
+    });
+
     [Fact]
     public void Among_equally_slow_members_the_leader_stays_and_takes_only_renewals() => Run(async (rig, cluster) =>
     {
@@ -116,15 +137,28 @@ public sealed class SlowApplyingTests
     [Fact]
     public void Hand_overs_get_rare_if_leading_makes_every_member_slow() => Run(async (rig, cluster) =>
     {
+        var allowed = LogIndex.Zero;
         foreach (var replica in cluster.Servers.Select(server => server.Replica))
-            replica.Applier.MayApply = _ => replica.Raft.Role != Role.Leader;
-        _ = cluster.Leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask();
-        await rig.SleepAsync(_timeout * 200);
+            replica.Applier.MayApply = entry => replica.Raft.Role != Role.Leader || entry.Index <= allowed;
+        await WriteSlowlyAsync();
         var term = cluster.Leader.Replica.Raft.Term;
 
-        await rig.SleepAsync(_timeout * 200);
+        await WriteSlowlyAsync();
 
         Assert.InRange(cluster.Leader.Replica.Raft.Term.Value - term.Value, 1, 6);
+
+        async Task WriteSlowlyAsync()
+        {
+            for (var write = 0; write < 100; write++)
+            {
+                var leader = cluster.Servers.MaxBy(server => server.Replica.Raft.Role == Role.Leader)!;
+                _ = leader.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask();
+                await rig.SleepAsync(_timeout * 1.9);
+                allowed = leader.Replica.Raft.LastIndex;
+                cluster.Servers.ForEach(server => ((IReplicaLoop)server.Replica).ScheduleTurn());
+                await rig.SleepAsync(_timeout * 0.1);
+            }
+        }
     });
 
     [Fact]

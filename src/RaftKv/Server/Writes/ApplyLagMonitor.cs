@@ -10,12 +10,14 @@ namespace RaftKv.Server;
 /// <remarks>
 /// The monitor times one committed entry at a time. A voter is faster if the leader takes twice as long for that entry,
 /// so members that are equally slow keep their leader. The work for clients can also make each leader slow in its
-/// turn. So the pause between two hand-overs of one member doubles.
+/// turn. So the pause between two hand-overs of one member doubles. The pause stays short while the member applies
+/// nothing at all, because any voter that applies is then a better leader.
 /// </remarks>
 internal sealed class ApplyLagMonitor
 {
     private const int FirstPauseInTimeouts = 10;
     private const int LongestPauseInTimeouts = 640;
+    private const int StallInTimeouts = 2;
 
     private readonly Replica<KvResult> _replica;
     private readonly TimeProvider _time;
@@ -23,6 +25,9 @@ internal sealed class ApplyLagMonitor
     private readonly TimeSpan _limit;
     private Measurement? _measurement;
     private (long Timestamp, TimeSpan Pause) _lastHandOver;
+
+    // The last applied entry, and since when the next one has waited. It outlasts a term.
+    private (LogIndex Applied, long Timestamp)? _progress;
 
     public ApplyLagMonitor(Replica<KvResult> replica, MemberChannels channels, TimeProvider time)
     {
@@ -48,70 +53,83 @@ internal sealed class ApplyLagMonitor
 
     private void Check()
     {
-        if (Current is not { } measurement)
-        {
-            _measurement = new Measurement(Raft.Term, Raft.CommitIndex, _time.GetTimestamp());
-            return;
-        }
+        if (_progress?.Applied != _replica.Applied)
+            _progress = (_replica.Applied, _time.GetTimestamp());
+        _measurement = Current ?? new Measurement(Raft.Term, Raft.CommitIndex, _time.GetTimestamp());
+        // No voter is asked meanwhile, so this time must not count as theirs.
+        if (IsPausing())
+            _measurement.Race = null;
+        else
+            Compare(_measurement);
+    }
 
-        var age = AgeOf(measurement);
-        if (measurement.Faster is var (successor, itsTime))
+    private void Compare(Measurement measurement)
+    {
+        var race = measurement.Race ??= new Race(measurement.Index, _time.GetTimestamp());
+        var age = _time.GetElapsedTime(race.Timestamp);
+        if (race.Winner is var (successor, itsTime))
         {
             if (age >= 2 * itsTime)
-                HandOver(measurement, successor, age);
+                HandOver(measurement, successor);
         }
         // Each question opens a connection, so they get rarer while a long command runs on all members.
-        else if (age >= _limit / 2 && age >= 2 * measurement.AskedAtAge && !IsPausing())
+        else if (age >= _limit / 2 && age >= 2 * race.AskedAtAge)
         {
-            measurement.AskedAtAge = age;
-            AskVoters(measurement);
+            race.AskedAtAge = age;
+            AskVoters(race);
         }
     }
 
     private bool IsOtherVoter(Member member) => member.Id != Raft.Id && member.Role == MemberRole.Voter;
 
     private bool IsPausing() =>
-        _lastHandOver.Pause > TimeSpan.Zero && _time.GetElapsedTime(_lastHandOver.Timestamp) < _lastHandOver.Pause;
+        _lastHandOver.Pause > TimeSpan.Zero && _time.GetElapsedTime(_lastHandOver.Timestamp) < PauseInForce();
 
-    private void AskVoters(Measurement measurement)
+    private TimeSpan PauseInForce()
+    {
+        var stall = StallInTimeouts * _limit;
+        var isStalled = _progress is var (_, since) && _time.GetElapsedTime(since) >= stall;
+        return isStalled ? stall : _lastHandOver.Pause;
+    }
+
+    private void AskVoters(Race race)
     {
         foreach (var voter in Raft.Configuration.Members.Where(IsOtherVoter))
-            _replica.Background.Run(_ => AskAsync(voter, measurement));
+            _replica.Background.Run(_ => AskAsync(voter, race));
     }
 
-    private async Task AskAsync(Member voter, Measurement measurement)
+    private async Task AskAsync(Member voter, Race race)
     {
         var status = await _channels.AskStatusAsync(voter, Raft.Options.MemberCallTimeout);
-        if (status is null || status.Id != voter.Id || status.Applied < measurement.Index)
-            return;
-        measurement.ReportedAtAge ??= AgeOf(measurement);
-        measurement.Faster ??= (voter.Id, measurement.ReportedAtAge.Value);
+        if (status is not null && status.Id == voter.Id && status.Applied >= race.Index)
+            race.Winner ??= (voter.Id, _time.GetElapsedTime(race.Timestamp));
     }
 
-    private void HandOver(Measurement measurement, NodeId successor, TimeSpan age)
+    private void HandOver(Measurement measurement, NodeId successor)
     {
-        measurement.Faster = null;
-        if (IsPausing())
-            return;
+        measurement.Race = null;
         var longest = LongestPauseInTimeouts * _limit;
         var isRepeated = _lastHandOver.Pause > TimeSpan.Zero
             && _time.GetElapsedTime(_lastHandOver.Timestamp) < 2 * longest;
         var pause = isRepeated ? 2 * _lastHandOver.Pause : FirstPauseInTimeouts * _limit;
         _lastHandOver = (_time.GetTimestamp(), pause < longest ? pause : longest);
-        _replica.Notices.AppliesSlowly(successor, measurement.Index, age);
+        _replica.Notices.AppliesSlowly(successor, measurement.Index, AgeOf(measurement));
         _ = _replica.TransferAsync(successor);
     }
 
     /// <summary>An entry that the leader of a term had committed, but not applied, at a time.</summary>
     private sealed record Measurement(Term Term, LogIndex Index, long Timestamp)
     {
-        /// <summary>The age of the measurement when the voters were last asked.</summary>
+        public Race? Race { get; set; }
+    }
+
+    /// <summary>A comparison of how long the leader and the voters take for an entry, from a time on.</summary>
+    private sealed record Race(LogIndex Index, long Timestamp)
+    {
+        /// <summary>The age of the race when the voters were last asked.</summary>
         public TimeSpan AskedAtAge { get; set; }
 
-        /// <summary>The age at the first report. The pause after a failed transfer does not make voters slow.</summary>
-        public TimeSpan? ReportedAtAge { get; set; }
-
-        /// <summary>A voter that has reported the entry as applied, and the age at the first report.</summary>
-        public (NodeId Voter, TimeSpan Age)? Faster { get; set; }
+        /// <summary>The first voter that has reported the entry as applied, and the age of the race then.</summary>
+        public (NodeId Voter, TimeSpan Age)? Winner { get; set; }
     }
 }
