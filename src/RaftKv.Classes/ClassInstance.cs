@@ -135,7 +135,9 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
     {
         try
         {
-            if (Survey().MemoryBytes > new MemoryPolicy(replicated.Heap.LimitBytes).SmallStoreBytes)
+            // A survey does not see the new fields, but the heap has their initial values already.
+            var safeBytes = new MemoryPolicy(replicated.Heap.LimitBytes).SmallStoreBytes;
+            if (replicated.Heap.UsedBytes > safeBytes || Survey().MemoryBytes > safeBytes)
                 replicated.Check(TakeSnapshot(), version);
             return null;
         }

@@ -81,6 +81,9 @@ internal static class LeaderCalls
     /// <summary>Runs the timers that are due. It counts as one command.</summary>
     public static KvRequest Timers { get; } = new(KvOperation.Call, "$timers");
 
+    public static bool IsUpgrade(KvRequest request) =>
+        request.Operation == KvOperation.Call && request.Key == Upgrade.Key;
+
     public static bool MayChangeState(KvRequest request) =>
         request.Operation == KvOperation.Call && request.Key != Survey.Key && request.Key != Confirm.Key;
 

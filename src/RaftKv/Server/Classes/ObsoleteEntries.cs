@@ -25,12 +25,9 @@ internal sealed class ObsoleteEntries
 
     public void OnApplied(LogIndex index, KvRequest request)
     {
-        if (IsUpgrade(request))
+        if (LeaderCalls.IsUpgrade(request))
             Last = LogIndex.Max(Last, index);
     }
-
-    private static bool IsUpgrade(KvRequest request) =>
-        request.Operation == KvOperation.Call && request.Key == LeaderCalls.Upgrade.Key;
 
     /// <summary>
     /// Finds an upgrade among the entries before the snapshot. A log of release 0.4.0 may have kept one.
@@ -40,7 +37,7 @@ internal sealed class ObsoleteEntries
         for (var index = raft.Snapshot.Index; index > raft.Log.BaseIndex; index = index.Previous)
         {
             var entry = raft.Log[index];
-            if (entry.Kind == EntryKind.Command && IsUpgrade(KvCommandCodec.Check(entry.Data).Request))
+            if (entry.Kind == EntryKind.Command && LeaderCalls.IsUpgrade(KvCommandCodec.Check(entry.Data).Request))
                 return index;
         }
 

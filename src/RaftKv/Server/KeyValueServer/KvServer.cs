@@ -61,7 +61,7 @@ public sealed class KvServer : IDisposable
         var watcher = new KvWatcher(raft, machine, Reads, Watches, Settings, time, node.Options.Rpc.MaxBodyBytes);
 
         // Writes
-        var lag = new ApplyLagMonitor(replica, channels, time);
+        var lag = new ApplyLagMonitor(replica, channels, time, () => Class is { Leader.BeginsVersion: true });
         var stamper = new CommandStamper(raft, machine, upgrades, time, StampForClass);
         var space = new SpaceGuard(replica, machine, Memory, warnings, Versions, Settings);
         var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, refusals);

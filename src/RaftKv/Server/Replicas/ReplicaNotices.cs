@@ -29,6 +29,9 @@ internal sealed class ReplicaNotices(
     /// <summary>Raised at the end of a turn in which this leader has left committed entries unapplied.</summary>
     public event Action? LeaderHasUnapplied;
 
+    /// <summary>How often this server has tried to hand over because it applied too slowly.</summary>
+    public int SlowHandOvers { get; private set; }
+
     /// <summary>Logs what the core has noticed.</summary>
     public void Log(in Notice notice)
     {
@@ -69,11 +72,14 @@ internal sealed class ReplicaNotices(
             LeaderHasUnapplied?.Invoke();
     }
 
-    public void AppliesSlowly(NodeId successor, LogIndex entry, TimeSpan time) =>
+    public void AppliesSlowly(NodeId successor, LogIndex entry, TimeSpan time)
+    {
+        SlowHandOvers++;
         ReplicaLog.Noticed(
             logger, LogLevel.Warning, name,
             $"hands the leadership to {successor}, which is faster: entry {entry} has been committed for "
             + $"{Milliseconds(time.Ticks)}, and is not applied here. Check this node's disk and processor");
+    }
 
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);

@@ -22,6 +22,7 @@ internal sealed class ApplyLagMonitor
     private readonly Replica<KvResult> _replica;
     private readonly TimeProvider _time;
     private readonly MemberChannels _channels;
+    private readonly Func<bool> _beginsVersion;
     private readonly TimeSpan _limit;
     private Measurement? _measurement;
     private (long Timestamp, TimeSpan Pause) _lastHandOver;
@@ -29,17 +30,22 @@ internal sealed class ApplyLagMonitor
     // The last applied entry, and since when the next one has waited. It outlasts a term.
     private (LogIndex Applied, long Timestamp)? _progress;
 
-    public ApplyLagMonitor(Replica<KvResult> replica, MemberChannels channels, TimeProvider time)
+    /// <param name="replica">The replica.</param>
+    /// <param name="channels">Reaches the voters.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="beginsVersion">
+    /// Says whether the entries wait for a new version of a class. A successor would have to do the same work.
+    /// </param>
+    public ApplyLagMonitor(
+        Replica<KvResult> replica, MemberChannels channels, TimeProvider time, Func<bool> beginsVersion)
     {
         _replica = replica;
         _time = time;
         _channels = channels;
+        _beginsVersion = beginsVersion;
         _limit = replica.Raft.Options.ElectionTimeout;
         replica.Notices.LeaderHasUnapplied += Check;
     }
-
-    /// <summary>Whether this leader has not applied an entry that it committed an election time-out ago.</summary>
-    public bool IsLagging => Current is { } measurement && AgeOf(measurement) >= _limit;
 
     private Raft Raft => _replica.Raft;
 
@@ -49,6 +55,20 @@ internal sealed class ApplyLagMonitor
             ? _measurement
             : null;
 
+    /// <summary>
+    /// Whether a request must come again later, because this leader has not applied an entry that it committed an
+    /// election time-out ago.
+    /// </summary>
+    public bool Refuses(KvRequest request) =>
+        Current is { } measurement && AgeOf(measurement) >= _limit && !CannotWait(request);
+
+    /// <summary>
+    /// A renewal counts from its position in the log, so its lease or session could end first. A version of a class
+    /// follows its check, which is the cause of the lag.
+    /// </summary>
+    private static bool CannotWait(KvRequest request) =>
+        request.Operation is KvOperation.KeepLease or KvOperation.KeepAlive || LeaderCalls.IsUpgrade(request);
+
     private TimeSpan AgeOf(Measurement measurement) => _time.GetElapsedTime(measurement.Timestamp);
 
     private void Check()
@@ -57,7 +77,7 @@ internal sealed class ApplyLagMonitor
             _progress = (_replica.Applied, _time.GetTimestamp());
         _measurement = Current ?? new Measurement(Raft.Term, Raft.CommitIndex, _time.GetTimestamp());
         // No voter is asked meanwhile, so this time must not count as theirs.
-        if (IsPausing())
+        if (IsPausing() || _beginsVersion())
             _measurement.Race = null;
         else
             Compare(_measurement);

@@ -22,8 +22,7 @@ internal sealed class KvProposer(
     /// <summary>Proposes a valid command as the leader.</summary>
     public async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
-        // A renewal counts from its position in the log. If it had to wait, its lease or session could end first.
-        if (lag.IsLagging && command.Operation is not (KvOperation.KeepLease or KvOperation.KeepAlive))
+        if (lag.Refuses(command.Request))
             return refusals.Busy(RefusalCause.ApplyLag, "the leader is still applying earlier writes");
 
         command = stamper.Stamp(command);
