@@ -101,6 +101,7 @@ internal static class Lanes
         public static Lane DiskLoss { get; } = new(Concern.Disk, -3);
         public static Lane SlowReads { get; } = new(Concern.Disk, -7);
         public static Lane HeldFiles { get; } = new(Concern.Disk, -9);
+        public static Lane BackupRequests { get; } = new(Concern.Disk, -10);
 
         public static Lane ClassClocks { get; } = new(Concern.Clock, -2);
         public static Lane LongTurns { get; } = new(Concern.Clock, -3);

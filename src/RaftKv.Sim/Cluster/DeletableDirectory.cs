@@ -6,11 +6,12 @@ namespace RaftKv.Sim.Cluster;
 /// <summary>A node's directory in which an operator can delete files while the node runs.</summary>
 /// <param name="disk">The directory as the process sees it.</param>
 /// <param name="content">The same directory as the operator sees it.</param>
-internal sealed class DeletableDirectory(IDisk disk, DataFiles content) : IDisk, ILossDetector
+/// <param name="size">The size of its disk.</param>
+internal sealed class DeletableDirectory(IDisk disk, DataFiles content, DiskSize size) : IDisk, ILossDetector
 {
     public ValueTask<IReadOnlyList<string>> ListAsync() => disk.ListAsync();
 
-    public ValueTask<IDiskFile> OpenAsync(string name) => disk.OpenAsync(name);
+    public async ValueTask<IDiskFile> OpenAsync(string name) => size.Limit(name, await disk.OpenAsync(name));
 
     public ValueTask RenameAsync(string from, string to) => disk.RenameAsync(from, to);
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
@@ -26,17 +25,24 @@ internal sealed class Machine
     public Machine(SimWorld world, string address, int id, Func<Machine, KvServerOptions> options)
     {
         (_world, _options, Address, Id) = (world, options, address, id);
+        Exits = new ExitCheck(world, this);
+        Size = new DiskSize(world, this);
         Host = world.AddNode(address, platform => _service?.Invoke(platform with
         {
-            Disk = new DeletableDirectory(Open(Directory), Files),
-            FreeDiskBytes = () => new(Host!.DiskFaults.CapacityBytes - Disk.Volume.UsedBytes),
+            Disk = new DeletableDirectory(Open(Directory), Files, Size),
+            FreeDiskBytes = () => new(Size.MeasureFreeBytes()),
         }));
         Host.FaultHandler = failure =>
         {
             Ended(Host.Platform!.Loop, failure);
             return true;
         };
-        Host.DiskFaults.Reported += RequireExit;
+        Host.DiskFaults.Reported += () =>
+        {
+            Size.NoteLimit();
+            if (_service is not null)
+                Exits.RequireExit();
+        };
         world.Log?.Logged += line =>
         {
             if (world.Scheduler.Current?.Index != Host.Index || _service is null)
@@ -49,8 +55,9 @@ internal sealed class Machine
     /// <summary>Raised on the node's loop when it has read its data.</summary>
     public event Action<StoreNode, NodePlatform>? Serving;
 
-    /// <summary>Raised when the node has given up an <see cref="OptionalSnapshot"/>, and still runs.</summary>
-    public event Action? SurvivedFullDisk;
+    public ExitCheck Exits { get; }
+
+    public DiskSize Size { get; }
 
     public SimNode Host { get; }
 
@@ -248,7 +255,10 @@ internal sealed class Machine
         Stop();
     }
 
-    /// <summary>Ends the process with an error. It starts again after a pause, with a repaired disk.</summary>
+    /// <summary>
+    /// Ends the process with an error. It starts again after a pause. The injected faults of its disk are over then,
+    /// but its <see cref="Size"/> stays.
+    /// </summary>
     public void Exit(string reason, TimeSpan? pause = null)
     {
         var generation = Host.Generation;
@@ -312,7 +322,7 @@ internal sealed class Machine
             Serving?.Invoke(node, platform);
         }
         catch (IOException refusal)
-            when (!IsPassing(refusal, isAlone: others.SequenceEqual([this])) && Refused is not null)
+            when (!Exits.HasCause(refusal, isAlone: others.SequenceEqual([this])) && Refused is not null)
         {
             Refuse(refusal);
         }
@@ -324,68 +334,18 @@ internal sealed class Machine
         Refused!(refusal);
     }
 
-    /// <summary>Whether the disk had an error, or no majority has helped with a repair.</summary>
-    /// <remarks>A lone node gets no help later either: the readable part of its log names former members.</remarks>
-    private bool IsPassing(Exception failure, bool isAlone = false) => failure is IOException
-        && (InjectedFaultException.HasCaused(failure) || Host.DiskFaults.HasReturnedWrongBytes
-            || (!isAlone && failure.InnerException is ClerkException and not ClerkRefusedException));
-
     private void Ended(NodeLoop loop, Exception failure)
     {
         if (loop.IsStopped)
             return;
         // A founder may learn only from its first leader that it has run before.
         if (failure is MissingStorageException refusal && Refused is not null)
-        {
             Refuse(refusal);
-            return;
-        }
-
-        // Only a start may need to delete a file at once.
-        if (IsPassing(failure) && !(Node is not null && IsRefusedDeletion(failure)))
+        else if (Exits.HasCause(failure))
             Exit(failure.Message);
+        else if (DiskFullException.IsCauseOf(failure))
+            _world.Fail(ExitCheck.Property, $"{Host} exits because of work that it can do without: {failure.Message}");
         else
             _world.Scheduler.Fail((SimLoop)loop, failure);
-    }
-
-    /// <summary>Fails the run if the node goes on after its disk has reported an error.</summary>
-    private void RequireExit()
-    {
-        var error = Host.DiskFaults.ReportedError;
-        if (IsRefusedDeletion(error))
-            return;
-        var fault = error?.InnerException as InjectedFaultException;
-        var file = fault?.File;
-        // The file of the health check holds no data, so the node only reports its error.
-        if (_service is not null && file?.EndsWith(DiskProbe.FileName, StringComparison.Ordinal) != true)
-            RequireExit(error?.Message ?? "an error", OptionalSnapshot.HitBy(fault, this));
-    }
-
-    private void RequireExit(string error, OptionalSnapshot? snapshot)
-    {
-        var loop = Host.Platform!.Loop;
-        var deadline = Options.Replica.Raft.ElectionTimeout;
-        _world.After(deadline, () =>
-        {
-            // A node that has lost its files keeps running, and promises nothing any more.
-            if (loop.IsStopped || Server is { Replica.Raft.IsWithdrawn: true })
-                return;
-            if (snapshot is { IsGivenUp: true })
-            {
-                SurvivedFullDisk?.Invoke();
-                return;
-            }
-
-            // A node that has not begun to serve first removes its unfinished files, which takes as long as its disk.
-            if (Host.IsPaused || Node is null || snapshot is { IsOpen: true })
-            {
-                RequireExit(error, snapshot);
-                return;
-            }
-
-            _world.Fail(
-                "a server stops when its disk fails",
-                $"{Host} still runs {Seconds.Duration(deadline)} after its disk has reported: {error}");
-        });
     }
 }

@@ -5,33 +5,47 @@ using RaftKv.Storage;
 namespace RaftKv.Sim.Cluster;
 
 /// <summary>
-/// A snapshot that was only meant to free space, and has met a full disk. A node may survive this one error of its data
-/// files, if it deletes the unfinished file.
+/// An unfinished snapshot that a node can do without: one for a backup, a peer's repair or a defragmentation, or one
+/// that a learner receives. If it meets a full disk, the node must delete it and go on.
 /// </summary>
 internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer server)
 {
+    private readonly int _givenUpBefore = server.Replica.Snapshots.GivenUp;
+
     /// <summary>Whether the node has deleted the file, or has tried to while another program held it.</summary>
     /// <remarks>A snapshot that reads cold history moves other values to the scratch file.</remarks>
     public bool IsGivenUp => file == SimScratchFile.Name
-        ? server.Disk.WasDiskFull
+        ? server.Replica.Snapshots.GivenUp > _givenUpBefore
         : volume.Files.GetValueOrDefault(file) is null or { HasOutlivedDeletion: true };
 
     /// <summary>Whether the server still works on a snapshot, because its disk is slow.</summary>
-    public bool IsOpen => server.Replica is { IsStopped: false, Snapshots.IsSaving: true };
+    public bool IsOpen => server.Replica is { IsStopped: false } replica
+        && (replica.Snapshots.IsSaving || replica.SnapshotTransfers.QueuedBytes > 0);
 
     /// <returns>Null if a fault has hit anything else.</returns>
-    public static OptionalSnapshot? HitBy(InjectedFaultException? fault, Machine machine)
+    public static OptionalSnapshot? HitBy(InjectedFaultException? fault, Machine machine) =>
+        fault is { IsDiskFull: true, File: { } file } ? In(file, machine) : null;
+
+    /// <returns>Null if the file is anything else.</returns>
+    public static OptionalSnapshot? In(string file, Machine machine)
     {
-        if (fault is not { IsDiskFull: true, File: { } file })
-            return null;
-        if (file != SimScratchFile.Name && !IsUnfinishedSnapshot(file))
-            return null;
-        var server = KnownCluster.ServersOf(machine).Concat(machine.SideServers())
-            .FirstOrDefault(each => each.Disk.IsRunning && each.Replica.Snapshots.IsSaving);
+        var servers = KnownCluster.ServersOf(machine).Concat(machine.SideServers());
+        var server = file == SimScratchFile.Name
+            ? servers.FirstOrDefault(each => each.Replica.Snapshots.IsSavingOptional)
+            : servers.FirstOrDefault(each => CanDoWithout(each, file));
         return server is null ? null : new OptionalSnapshot(machine.Disk.Volume, file, server);
     }
 
-    private static bool IsUnfinishedSnapshot(string file) =>
-        file.Contains(SnapshotHeader.Prefix, StringComparison.Ordinal)
-        && file.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal);
+    private static bool CanDoWithout(KvServer server, string file)
+    {
+        if (server.Replica.IsStopped || !file.EndsWith(TemporaryFiles.Suffix, StringComparison.Ordinal))
+            return false;
+        var raft = server.Replica.Raft;
+        var snapshots = server.Replica.Snapshots;
+        var own = SnapshotHeader.FileName(server.Node.Options.StoredAs(server.Group, raft.Id), snapshots.LastCut);
+        if (file.Contains(own, StringComparison.Ordinal))
+            return snapshots.IsSavingOptional;
+        return file.Contains(own[..SnapshotHeader.GroupNameLength], StringComparison.Ordinal)
+            && !raft.Configuration.IsVoter(raft.Id);
+    }
 }

@@ -257,7 +257,7 @@ internal sealed class SimCluster
             else if (Leads(machine.Server))
                 Situations.Reach(Situation.DiskOfLeaderFails);
         };
-        machine.SurvivedFullDisk += () => Situations.Reach(Situation.SnapshotGivenUpOnFullDisk);
+        machine.Exits.SurvivedFullDisk += () => Situations.Reach(Situation.SnapshotGivenUpOnFullDisk);
         _machines.Add(machine);
         _hosts.Add(machine.Host);
         return machine;

@@ -48,7 +48,7 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
         var replica = here?.Server?.Replica;
         if (replica is { IsStopped: false, Snapshots.IsSaving: false, State.IsConsistent: true }
             && replica.Applied > replica.Snapshots.LastCut.Index)
-            replica.Snapshots.TakeNow(mustBeFull: true);
+            BackupRequests.TakeSnapshot(replica);
     }
 
     private void Delay(int host)

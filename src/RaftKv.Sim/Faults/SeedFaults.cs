@@ -48,6 +48,7 @@ internal sealed class SeedFaults
             new DiskHangFaults(world, cluster, configuration, clients),
             new DiskLossFaults(world, cluster, configuration),
             new HeldFileFaults(world, cluster, configuration),
+            new BackupRequests(world, cluster, configuration),
             membership,
             new LongTurnFaults(world, cluster, configuration),
             new LateApplyFaults(world, cluster, configuration),
@@ -71,12 +72,17 @@ internal sealed class SeedFaults
         ];
     }
 
-    public void Begin() => _run.Inject(_injectors);
+    public void Begin()
+    {
+        SizeDisks(_configuration.ClusterFaults.SpareDiskBytes);
+        _run.Inject(_injectors);
+    }
 
     /// <summary>Begins no further fault.</summary>
     public void Stop()
     {
         Array.ForEach(_injectors, injector => injector.Stop());
+        SizeDisks(spareBytes: 0);
         _stalls.EndAll();
     }
 
@@ -84,9 +90,16 @@ internal sealed class SeedFaults
     public void Repair()
     {
         _run.Repair(_cluster.Hosts);
+        SizeDisks(spareBytes: 0);
         _stalls.EndAll();
         if (_configuration is { Operations.HasCrowdedClerks: true, Storage.Limits.SessionTimeout.TotalSeconds: < 1 })
             SpeedUpDisks();
+    }
+
+    private void SizeDisks(long spareBytes)
+    {
+        foreach (var machine in _cluster.Machines)
+            machine.Size.SpareBytes = spareBytes;
     }
 
     /// <summary>

@@ -17,6 +17,7 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
 {
     private readonly MemberApi _api = new(site);
     private readonly Dictionary<Machine, Flags> _flags = [];
+    private bool _hasLostFounders;
 
     private List<Machine> Nodes => site.Cluster.Nodes;
 
@@ -150,6 +151,41 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         return true;
     }
 
+    /// <summary>
+    /// Two founders of a grown cluster start without their volumes, while nobody can warn them. One of them founds
+    /// again. Both must exit when the others are back.
+    /// </summary>
+    public bool LoseTwoFounders()
+    {
+        var founders = Nodes.FindAll(each => _flags[each].IsNew);
+        if (_hasLostFounders || founders.Count < 2 || site.Cluster.Learner is not null)
+            return false;
+        _hasLostFounders = true;
+        site.Stabilize();
+        while (site.Spare() is { } spare)
+            Add(spare);
+        site.Settle();
+        var lost = site.Pick(founders, 2);
+        var volumes = lost.ToDictionary(node => node, node => node.Directory);
+        site.Say($"stops all members, and starts {lost[0].Address} and {lost[1].Address} without their volumes");
+        Nodes.ForEach(node => node.Stop());
+        site.Lend(lost[0]);
+        FoundAgain(lost[0], lost[1]);
+        site.InAnyOrder(Nodes.Except(lost), other => Start(other, _flags[other]));
+        Array.ForEach(lost, RequireExit);
+        site.Lend(null);
+        foreach (var node in lost)
+        {
+            node.Directory = volumes[node];
+            Start(node, _flags[node]);
+        }
+
+        site.Settle();
+        // The other procedures need a spare machine.
+        members.Remove(site.Pick(Nodes));
+        return true;
+    }
+
     /// <summary>Starts a member with flags that name all present members, and would let it found a cluster.</summary>
     public IOException? TryRestart(Machine node)
     {
@@ -161,6 +197,36 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         && MemberProfile.Of(raft.ConfigurationAt(raft.CommitIndex).Find(raft.Id)) is { HasRun: true };
 
     private static MemberProfile ProfileOf(Machine node) => new($"member-{node.Address}", UsesTls: true);
+
+    /// <summary>The witness begins later, so it still listens when the founder has decided.</summary>
+    private void FoundAgain(Machine founder, Machine witness)
+    {
+        foreach (var node in (Machine[])[founder, witness])
+        {
+            node.Directory = site.NewDirectory();
+            Configure(node, _flags[node], isObserved: false);
+            node.Start(0, joins: false, []);
+            if (node == founder)
+                site.World.Sleep(BlankServer.TimeToListen(node.Options));
+        }
+
+        site.World.Await($"the decision of {founder.Address}", () => founder.Files.Names.Count > 0);
+        witness.Stop();
+        site.World.Await($"the second founding of {founder.Address}", () => founder.Node is not null);
+        founder.Stop();
+    }
+
+    private void RequireExit(Machine node)
+    {
+        IOException? refusal = null;
+        node.Start(0, joins: false, [], reason => refusal = reason);
+        site.World.Await($"the exit of {node.Address}", () => refusal is not null || TakesPart());
+        Promise.LostData.Require(
+            refusal is MissingStorageException && !TakesPart(), $"{node.Address} returns without its data");
+        node.Stop();
+
+        bool TakesPart() => node.Server?.Replica.Raft.Term > Term.Zero;
+    }
 
     private void StartAlone(Machine node)
     {
@@ -250,14 +316,14 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
 
     private bool IsServer(string address) => site.Machines.Any(each => each.Address == address);
 
-    private void Configure(Machine node, Flags flags)
+    private void Configure(Machine node, Flags flags, bool isObserved = true)
     {
         var initial = MemberPlan.Founders(flags.Initial.Select(each => (each.Address, ProfileOf(each))), flags.Token);
         var id = initial.Members.First(member => member.Address == node.Address).Id;
         node.Network = (network, options) => options.Plan is { } plan
             ? new NamedPeers(network, plan.Addresses, IsServer)
             : network;
-        node.Configure = options => site.Cluster.Observe(options) with
+        node.Configure = options => (isObserved ? site.Cluster.Observe(options) : options) with
         {
             Plan = new MemberPlan(ProfileOf(node) with { ClientUrls = flags.ClientUrl }, initial, flags.IsNew)
             {

@@ -47,7 +47,10 @@ internal sealed class OperatorProcedures
         var logs = new LostLogProcedures(_site, _backups, _settings.UsesEtcdFlags ? _flags.TryRestart : TryServe);
         var losesLogs = _settings.LosesLogs ? 1 : 0;
         (int, Func<bool>)[] withFlags =
-            [(2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart), (losesLogs, logs.Lose)];
+        [
+            (2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart), (losesLogs, logs.Lose),
+            (_settings.LosesFounders ? 6 : 0, _flags.LoseTwoFounders),
+        ];
         _procedures = _settings.UsesEtcdFlags ? withFlags :
         [
             (4, _backups.Save),

@@ -109,6 +109,12 @@ internal sealed record ClusterFaultSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool HasLearner { get; init; }
 
+    /// <summary>Gives the disks a <see cref="Cluster.DiskSize"/> until the faults end; 0: they are endless.</summary>
+    public int SpareDiskBytes { get; init; }
+
+    /// <summary>Mean time between <see cref="Faults.BackupRequests"/>; zero: none.</summary>
+    public TimeSpan BackupEvery { get; init; }
+
     /// <summary>Mean time between changes of membership; zero: none.</summary>
     public TimeSpan MembershipEvery { get; init; }
 

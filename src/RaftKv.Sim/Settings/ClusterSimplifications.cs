@@ -17,6 +17,7 @@ internal static class ClusterSimplifications
         old => old is { Nodes: > 1, Bottleneck: null } ? old with { Nodes = old.Nodes - 1 } : old,
         old => old with { ClusterFaults = old.ClusterFaults with { UpgradesFrom = 0 } },
         old => old with { ClusterFaults = old.ClusterFaults with { TurnsTakeTime = false } },
+        old => old with { ClusterFaults = old.ClusterFaults with { SpareDiskBytes = 0 } },
         Workload(old => old with { ReadProbeEvery = default }),
         Workload(old => old with { IdleEvery = default }),
         Raft(old => old with { LowPriority = 0 }),

@@ -56,6 +56,7 @@ internal sealed record FaultChoices
         TurnsTakeTime = OneIn(2, true),
         StallsEvery = OneIn(3, 1.0, 3),
         HeldFileEvery = OneIn(3, 0.5, 1.5),
+        SpareDiskBytes = OneIn(6, 200, 2000, 5000, 9000),
     };
 
     public static FaultChoices All { get; } = Background with
@@ -125,6 +126,7 @@ internal sealed record FaultChoices
     public int[] RivalPercent { get; init; } = [0];
     public int[] WaitsPerFault { get; init; } = [0];
     public int[] FileChangesPerCrash { get; init; } = [0];
+    public int[] SpareDiskBytes { get; init; } = [0];
 
     public bool[] AimsAtPairs { get; init; } = [false];
     public bool[] TurnsTakeTime { get; init; } = [false];
@@ -176,8 +178,11 @@ internal sealed record FaultChoices
         // Aimed faults need a heap that can be full, even if it seldom fills up by chance.
         if (aimsAtPairs && fullHeapEvery == 0 && Often(choose, "limited heap"))
             fullHeapEvery = RareFullHeap;
+        var spareDiskBytes = seed.TestsServers ? choose.One(SpareDiskBytes) : 0;
         return Always with
         {
+            SpareDiskBytes = spareDiskBytes,
+            BackupEvery = spareDiskBytes > 0 ? timeout * 1.5 : default,
             MembershipEvery = timeout * membershipEvery,
             DiskLossAfter = timeout * diskLossAfter,
             DamagesLog = diskLossAfter > 0 && choose.Choose("only damage", 3) > 0,

@@ -36,6 +36,9 @@ internal sealed record OperatorSettings
     /// <summary>Whether some procedures are <see cref="LostLogProcedures"/>.</summary>
     public bool LosesLogs { get; init; }
 
+    /// <summary>Whether some procedures are <see cref="EtcdFlagProcedures.LoseTwoFounders"/>.</summary>
+    public bool LosesFounders { get; init; }
+
     /// <summary>Whether any procedure may meet unrest, and a <see cref="LastingLearner"/>.</summary>
     public bool IsUntidy { get; init; }
 
@@ -67,6 +70,7 @@ internal sealed record OperatorSettings
                 VariesOrder = true,
                 Salvages = shards == 0,
                 LosesLogs = true,
+                LosesFounders = usesEtcdFlags && !beginsOlder,
                 IsUntidy = Often(choose, "untidy"),
                 Procedures = shards > 0 || usesEtcdFlags ? 4 : 6,
                 FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,

@@ -58,6 +58,7 @@ internal sealed partial class StoreNode(
             server.Node.MayEnterLate = new LateFounder(server, options.Server, options.Plan).MayHear;
         server.Node.Health.Configured = options.Members;
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
+        server.Node.HasEtcdApi = options.HasEtcdPort || server.Node.Health.HasEtcdFlags;
         options.Started?.Invoke(server);
         return new StoreNode(
             server, shards > 0 ? await StartShardsAsync(server, shards, options) : null, options.Server,

@@ -49,6 +49,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="StorageOptions.SnapshotChunkBytes"/>
     public int ChunkBytes => node.Options.SnapshotChunkBytes;
 
+    /// <inheritdoc cref="StorageOptions.SegmentBytes"/>
+    public int SegmentBytes => node.Options.SegmentBytes;
+
     /// <summary>The snapshot to which the durable log refers.</summary>
     public SnapshotId SnapshotInForce => log.Durable.Snapshot;
 
@@ -100,14 +103,17 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <param name="isChanges">
     /// Whether the content is what has changed since the newest snapshot. <see cref="CanExtend"/> must allow it.
     /// </param>
-    /// <param name="isOptional">Whether a full disk gives a <see cref="DiskFullException"/>, and is no failure.</param>
+    /// <param name="room">Makes it optional: a lack of room is only a <see cref="DiskFullException"/>.</param>
     /// <returns>The length of the content in bytes; <see langword="null"/> if the snapshot was ignored.</returns>
     public ValueTask<long?> SaveSnapshotAsync(
-        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, bool isOptional = false) =>
-        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, isOptional));
+        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, DiskRoom? room = null) =>
+        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, room));
 
     /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
     public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);
+
+    /// <inheritdoc cref="SnapshotStore.DeleteObsoleteAsync"/>
+    public ValueTask DeleteObsoleteSnapshotsAsync() => Watch(snapshots.DeleteObsoleteAsync);
 
     /// <inheritdoc cref="SnapshotStore.HasReaderBefore"/>
     public bool HasSnapshotReaderBefore(LogIndex index) => snapshots.HasReaderBefore(index);
@@ -121,8 +127,8 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// Only one call may run at a time.
     /// </summary>
     public ValueTask<SnapshotReceipt> StoreChunkAsync(
-        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data) =>
-        node.Watch(() => snapshots.StoreChunkAsync(id, offset, totalBytes, data));
+        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, DiskRoom? room = null) =>
+        node.Watch(() => snapshots.StoreChunkAsync(id, offset, totalBytes, data, room));
 
     /// <summary>
     /// Reads a piece of a snapshot to send. If snapshot <paramref name="id"/> is gone, it reads the newest one from

@@ -69,6 +69,13 @@ internal sealed record SnapshotHeader(
         return name[19] == '-' && name[39] == '-';
     }
 
+    /// <summary>The most bytes that a file needs for some content.</summary>
+    public static long FileBytesFor(long contentBytes, int chunkBytes)
+    {
+        var streamBytes = contentBytes + ChecksumBytes;
+        return Bytes + streamBytes + (((streamBytes / chunkBytes) + 1) * ChecksumBytes);
+    }
+
     /// <summary>The offset of a chunk in the file.</summary>
     public static long OffsetOf(long chunk, int chunkBytes) => Bytes + (chunk * (chunkBytes + ChecksumBytes));
 

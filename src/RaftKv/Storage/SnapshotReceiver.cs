@@ -33,6 +33,9 @@ internal sealed class SnapshotReceiver(SnapshotId id, long totalBytes, IReadOnly
     /// <summary>The writer of the current file; <see langword="null"/> until its first piece has arrived.</summary>
     public SnapshotWriter? Writer { get; set; }
 
+    /// <summary>The room for the snapshot, once the node has found that it can do without it.</summary>
+    public DiskRoom? Room { get; set; }
+
     /// <summary>Whether a piece is being stored.</summary>
     public bool IsStoring { get; set; }
 

@@ -76,9 +76,9 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
 
     /// <summary>Makes a snapshot durable, unless it is already durable or older than the current one.</summary>
     /// <returns>The length of the content in bytes; <see langword="null"/> if nothing was written.</returns>
-    /// <exception cref="DiskFullException">The disk is full, and the snapshot is optional.</exception>
+    /// <exception cref="DiskFullException">The snapshot is optional, and has no room.</exception>
     public async ValueTask<long?> SaveAsync(
-        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges, bool isOptional)
+        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges, DiskRoom? room)
     {
         var since = isChanges ? Newest : null;
         if (!IsWanted(id, !isChanges))
@@ -88,11 +88,11 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         try
         {
             writer = await CreateAsync(id, since);
-            bytes = await WriteAsync(writer, cut, takeTurn);
-            if (isOptional && bytes is not null)
+            bytes = await WriteAsync(writer, cut, takeTurn, room);
+            if (room is not null && bytes is not null)
                 await writer.SealAsync();
         }
-        catch (IOException failure) when (isOptional && DiskFullException.IsCauseOf(failure))
+        catch (Exception failure) when (room is not null && DiskFullException.IsCauseOf(failure))
         {
             if (writer is not null)
                 await writer.DiscardAsync();
@@ -114,8 +114,9 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         _readers.Files.Any(file => new SnapshotChain(file).Files[0].Id.Index < index);
 
     /// <summary>Stores a received piece. Only one call may run at a time.</summary>
+    /// <exception cref="DiskFullException">The snapshot is optional, and has no room.</exception>
     public async ValueTask<SnapshotReceipt> StoreChunkAsync(
-        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data)
+        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, DiskRoom? room)
     {
         if (!IsWanted(id))
             return Contains(id) ? new SnapshotReceipt(totalBytes, true) : default;
@@ -132,7 +133,10 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         if (!reception.Expects(offset, data.Length))
             return new SnapshotReceipt(reception.NextOffset, false);
         reception.IsStoring = true;
-        var isStored = await StoreAsync(reception, data);
+        reception.Room ??= room;
+        var isStored = reception.Room is null
+            ? await StoreAsync(reception, data)
+            : await StoreWithinAsync(reception.Room, reception, totalBytes, data);
         reception.IsStoring = false;
         if (isStored && !reception.IsComplete)
             return new SnapshotReceipt(reception.NextOffset, false);
@@ -236,13 +240,17 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         options.Sizes);
 
     /// <returns>The length of the content; <see langword="null"/> if the snapshot is no longer wanted.</returns>
-    private async ValueTask<long?> WriteAsync(SnapshotWriter writer, ISnapshotCut cut, Func<Task> takeTurn)
+    private async ValueTask<long?> WriteAsync(
+        SnapshotWriter writer, ISnapshotCut cut, Func<Task> takeTurn, DiskRoom? room)
     {
         var piece = new ArrayBufferWriter<byte>();
         for (var more = true; more;)
         {
             piece.ResetWrittenCount();
             more = cut.WriteNext(piece);
+            if (room is not null)
+                await room.RequireAsync(
+                    FileBytesFor(writer.Length + piece.WrittenCount), writer.Length - writer.UnflushedBytes);
             await writer.WriteAsync(piece.WrittenMemory);
             await takeTurn();
             if (!IsWanted(writer.Id, isFull: writer.Base is null))
@@ -252,6 +260,25 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         var bytes = writer.Length;
         await writer.EndContentAsync();
         return bytes;
+    }
+
+    private long FileBytesFor(long bytes) => SnapshotHeader.FileBytesFor(bytes, options.SnapshotChunkBytes);
+
+    /// <summary>Like <see cref="StoreAsync"/>, but gives the reception up if the rest of it has no room.</summary>
+    private async ValueTask<bool> StoreWithinAsync(
+        DiskRoom room, SnapshotReceiver reception, long totalBytes, ReadOnlyMemory<byte> data)
+    {
+        var flushedBytes = reception.NextOffset - (reception.Writer?.UnflushedBytes ?? 0);
+        try
+        {
+            await room.RequireAsync(FileBytesFor(totalBytes), flushedBytes);
+            return await StoreAsync(reception, data);
+        }
+        catch (Exception failure) when (DiskFullException.IsCauseOf(failure) && !_completing.IsFaulted)
+        {
+            await StopReceivingAsync();
+            throw new DiskFullException(failure.Message);
+        }
     }
 
     /// <returns>Whether the piece fits to the others.</returns>
@@ -265,6 +292,8 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             return true;
         if (!reception.IsFileIntact)
             return false;
+        if (reception.Room is not null)
+            await reception.Writer.SealAsync();
         reception.Continue(await CompleteAsync(reception.Writer));
         return true;
     }

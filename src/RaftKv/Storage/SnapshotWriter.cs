@@ -46,6 +46,9 @@ internal sealed class SnapshotWriter
     /// <summary>The number of bytes written to the stream.</summary>
     public long Length => (_chunks * _chunkBytes) + _filled;
 
+    /// <summary>The part of the stream that may not have taken its room on the disk yet.</summary>
+    public long UnflushedBytes => ((long)_unflushed.Count * _chunkBytes) + _filled;
+
     /// <summary>Whether the stream ends with the correct checksum of its content.</summary>
     public bool IsIntact => Length >= SnapshotHeader.ChecksumBytes && _checksum == IntactChecksum;
 

@@ -74,7 +74,7 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
 
     private HistoryCheck CheckOf(Machine machine) => new(
         MaxBytes,
-        () => machine.Host.DiskFaults.CapacityBytes < long.MaxValue,
+        () => machine.Size.IsLimited,
         problem => World.Fail(HistoryCheck.Property, $"on {machine.Address}, {problem}"));
 
     private async Task<string?> FindProblemAsync(SimHistoryFolder folder, KvServer server)

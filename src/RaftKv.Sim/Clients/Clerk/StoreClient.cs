@@ -254,6 +254,8 @@ internal sealed class StoreClient : RepeatingFaults
         {
             KvRejectedException => job.MayBeRejected || job.Store.Oracle.IsRetired,
             OperationCanceledException => cancellation.IsCancellationRequested,
+            ClerkRefusedException when DiskSize.IsRefusal(failure) =>
+                _cluster.Machines.Any(machine => machine.Size.Explains(failure)),
             // The operator may start a node with a wrong name.
             ClerkRefusedException => _configuration.Operator is not null
                 && (job.AsksOneServer || _cluster.Current.Nodes.Count == 1 || MayKnowOnlyMisnamedNode(job)),

@@ -99,7 +99,7 @@ internal sealed class WaitMonitor(SimWorld world, SimCluster cluster)
             Record(followed, InterruptionKind.Members);
         if (now.IsRestoring && !before.IsRestoring)
             Record(followed, InterruptionKind.Snapshot);
-        if (now.WasDiskFull && !before.WasDiskFull)
+        if (now.FullDisks > before.FullDisks)
             Record(followed, InterruptionKind.FullDisk);
         if (now.IsHeapFull && !before.IsHeapFull)
             Record(followed, InterruptionKind.FullMemory);
@@ -123,7 +123,7 @@ internal sealed class WaitMonitor(SimWorld world, SimCluster cluster)
 
     /// <summary>The parts of a server's state whose change is an interruption.</summary>
     private readonly record struct Facts(
-        Term Term, NodeId Leader, LogIndex ConfigurationIndex, bool IsRestoring, bool WasDiskFull, bool IsHeapFull,
+        Term Term, NodeId Leader, LogIndex ConfigurationIndex, bool IsRestoring, int FullDisks, bool IsHeapFull,
         KvState State, long OldestRevision, int UsersVersion, bool HasClassData, int ClassVersion)
     {
         public static Facts Of(KvServer server)
@@ -133,7 +133,8 @@ internal sealed class WaitMonitor(SimWorld world, SimCluster cluster)
             var usersVersion = server.Node.Access is ClerkAccess access ? access.Rules.Version : 0;
             return new Facts(
                 raft.Term, raft.Leader, raft.ConfigurationIndex, server.Replica.State.IsRestoring,
-                server.Disk.WasDiskFull, server.Node.Memory.IsHeapFull, state, state.OldestRevision, usersVersion,
+                server.Replica.Snapshots.GivenUp,
+                server.Node.Memory.IsHeapFull, state, state.OldestRevision, usersVersion,
                 state.Class.Commands > 0, state.Class.Version.Number);
         }
     }

@@ -322,13 +322,17 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     }
 
     /// <summary>Starts a consistent view of the entries.</summary>
-    public IEntriesCut BeginCut()
+    /// <param name="isTrial">Whether no snapshot results, so that the changes since the last one stay known.</param>
+    public IEntriesCut BeginCut(bool isTrial = false)
     {
         if (_cut is not null)
             throw new InvalidOperationException("One cut at a time.");
         _firstInCut = History.Start;
-        BeginChanges();
-        return _cut = HasHistory ? new PastEntries(this, _firstChange) : new FrozenEntries(Store, space);
+        if (isTrial)
+            MarkChanges(_firstChange);
+        else
+            BeginChanges();
+        return _cut = HasHistory ? new PastEntries(this, History.BeginBlock()) : new FrozenEntries(Store, space);
     }
 
     /// <summary>Starts a consistent view of what has changed since the last snapshot.</summary>

@@ -24,7 +24,7 @@ internal sealed class KvSnapshotCut : ISnapshotCut
     private readonly Task<ClassImage?>? _class;
     private int _classBytes;
 
-    public KvSnapshotCut(KvState state, bool isChanges)
+    public KvSnapshotCut(KvState state, bool isChanges, bool isTrial = false)
     {
         _state = state;
         var changedLeases = isChanges && SnapshotParts.AreIn(state) ? state.Leases.Changes : null;
@@ -40,7 +40,7 @@ internal sealed class KvSnapshotCut : ISnapshotCut
         }
         else
         {
-            _entries = state.BeginCut();
+            _entries = state.BeginCut(isTrial);
             _parts = new([WriteEntries, WriteSessions, WriteHistory]);
         }
 

@@ -34,6 +34,8 @@ internal sealed class StoreOwner(
 
     public void DropState() => machine.Drop();
 
+    public ISnapshotCut CutForTrial() => new KvSnapshotCut(machine.State, isChanges: false, isTrial: true);
+
     public ValueTask<bool> WaitUntilWritableAsync(ISnapshotCut cut) => ((KvSnapshotCut)cut).WaitAsync();
 
     public void CountLogMemory(long bytes) => _log.Resize(bytes);

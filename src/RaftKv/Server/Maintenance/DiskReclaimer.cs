@@ -15,7 +15,6 @@ internal sealed class DiskReclaimer : IDisposable
     private readonly KvStateMachine _machine;
     private readonly ReadGate _reads;
     private readonly TimeProvider _time;
-    private readonly long _segmentBytes;
     private readonly BackgroundJob _reclaiming;
 
     /// <summary>The callers that share the next run, because the present one may have begun too early.</summary>
@@ -25,21 +24,16 @@ internal sealed class DiskReclaimer : IDisposable
     private long _peakBytes;
     private ITimer? _readersTimer;
 
-    public DiskReclaimer(
-        Replica<KvResult> replica, KvStateMachine machine, ReadGate reads, TimeProvider time, long segmentBytes)
+    public DiskReclaimer(Replica<KvResult> replica, KvStateMachine machine, ReadGate reads, TimeProvider time)
     {
         _replica = replica;
         _machine = machine;
         _reads = reads;
         _time = time;
-        _segmentBytes = segmentBytes;
         _reclaiming = new BackgroundJob(replica.Background);
         machine.Applied += (_, _, _) => StartIfDue();
         machine.Restored += MeasureSnapshot;
     }
-
-    /// <summary>Whether the disk was too full for the snapshot of the last run.</summary>
-    public bool WasDiskFull { get; private set; }
 
     public bool IsRunning => _reclaiming.IsRunning;
 
@@ -161,7 +155,6 @@ internal sealed class DiskReclaimer : IDisposable
         }
         catch (DiskFullException full)
         {
-            WasDiskFull = true;
             _replica.Notices.CannotShrink(full.Message);
             return full.Message;
         }
@@ -176,7 +169,6 @@ internal sealed class DiskReclaimer : IDisposable
     private async Task ReplaceSnapshotAsync()
     {
         var snapshots = _replica.Snapshots;
-        var freeBytes = await _replica.FreeDiskBytes();
         while (!_replica.IsStopped && (snapshots.IsSaving || !_replica.State.IsConsistent))
             await _replica.NextTurn.WaitAsync();
         _peakBytes = StateBytes;
@@ -184,12 +176,7 @@ internal sealed class DiskReclaimer : IDisposable
         if (_replica.IsStopped || index == default)
             return;
 
-        // A full disk would stop the node if the log needed its next segment meanwhile.
-        var neededBytes = StateBytes + Math.Min(StateBytes, _segmentBytes);
-        if (freeBytes < neededBytes)
-            throw new DiskFullException($"a new snapshot needs {neededBytes} bytes, and the disk has {freeBytes} free");
         await snapshots.TakeOptionalAsync();
-        WasDiskFull = false;
         // A class may fail to save itself.
         while (!_replica.IsStopped && snapshots.Newest.Index >= index && snapshots.InForce.Index < index)
             await _replica.NextTurn.WaitAsync();

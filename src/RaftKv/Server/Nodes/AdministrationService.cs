@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
+using RaftKv.Storage;
 using RaftKv.Wire;
 
 namespace RaftKv.Server;
@@ -56,14 +57,18 @@ internal sealed class AdministrationService(
                 return;
         }
 
-        var answer = refusal ?? request switch
+        KvReply answer;
+        try
         {
-            TransferRequest transfer => await new RequestedTransfer(node, replica, transfer.Successor).RunAsync(),
-            MembershipRequest membership => await ChangeMembershipAsync(replica, membership),
-            StatusRequest status => await DescribeAsync(replica, status.Wait),
-            SnapshotRequest snapshot => await ReadSnapshotAsync(replica, snapshot),
-            _ => new KvReply(KvStatus.Rejected, "unknown request"),
-        };
+            answer = refusal ?? await RunAsync(replica, request);
+        }
+        catch (DiskFullException full)
+        {
+            var otherWay = isBackup && node.HasEtcdApi ? " `etcdctl snapshot save` needs no room there." : "";
+            reply.Reject($"{DiskFullException.Refusal}: {full.Message}. Free some space, or enlarge it.{otherWay}");
+            return;
+        }
+
         // A client must not escape the audit log by leaving out the first request of a snapshot.
         var isNewReader = request is SnapshotRequest && answer.Status == KvStatus.Ok && reply.BeginsToReadSnapshot();
         var isStep = isNewReader || (isRestricted && request is not SnapshotRequest { IsFirst: false });
@@ -72,6 +77,15 @@ internal sealed class AdministrationService(
             Audit(client, $"{request}", answer, isDenied: refusal is not null);
         reply.Send(answer);
     }
+
+    private async ValueTask<KvReply> RunAsync(IReplica replica, AdministrationRequest request) => request switch
+    {
+        TransferRequest transfer => await new RequestedTransfer(node, replica, transfer.Successor).RunAsync(),
+        MembershipRequest membership => await ChangeMembershipAsync(replica, membership),
+        StatusRequest status => await DescribeAsync(replica, status.Wait),
+        SnapshotRequest snapshot => await ReadSnapshotAsync(replica, snapshot),
+        _ => new KvReply(KvStatus.Rejected, "unknown request"),
+    };
 
     /// <summary>A withdrawn replica passes no read barrier, and gets no further entries.</summary>
     private static bool CanNeverServe(IReplica replica, SnapshotRequest request) => replica.Raft.IsWithdrawn

@@ -118,6 +118,8 @@ public sealed class RaftNode : IDisposable
     /// <summary>The permissions of clients; <see langword="null"/>: they may do everything.</summary>
     public IClientAccess? Access { get; set; }
 
+    internal bool HasEtcdApi { get; set; }
+
     internal RpcServer Rpc { get; }
 
     internal PeerLinks Links { get; }

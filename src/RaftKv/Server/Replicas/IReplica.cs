@@ -58,6 +58,7 @@ internal interface IReplica : IDisposable
     /// newer one from offset 0.
     /// </summary>
     /// <returns>The piece; <see langword="null"/>: the snapshot is not ready yet. Ask again.</returns>
+    /// <exception cref="Storage.DiskFullException">The disk has no room for the snapshot.</exception>
     Task<InstallSnapshot?> ReadSnapshotAsync(SnapshotRequest request);
 
     /// <summary>Transfers leadership; see <see cref="Replica{TResult}.TransferAsync"/>.</summary>

@@ -60,8 +60,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _monitor = new TurnMonitor(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _monitor, peers, observer);
-        Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot, Now);
-        SnapshotTransfers = new(this, persister, options, peers);
+        Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot, Now, FreeDiskBytes);
+        SnapshotTransfers = new(this, _raft, persister, options, peers, Notices, Snapshots.NewRoom);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(peers.Send, observer);
@@ -114,7 +114,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal HeldRequests NextTurn { get; } = new();
 
     /// <inheritdoc cref="NodePlatform.FreeDiskBytes"/>
-    internal Func<ValueTask<long>> FreeDiskBytes => _platform.FreeDiskBytes;
+    private Func<ValueTask<long>> FreeDiskBytes => _platform.FreeDiskBytes;
 
     internal ReplicaSnapshots<TResult> Snapshots { get; }
 

@@ -1,3 +1,4 @@
+using System.Buffers;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Storage;
@@ -10,7 +11,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
-    ReplicaNotices notices, SnapshotId recovered, Func<long> now)
+    ReplicaNotices notices, SnapshotId recovered, Func<long> now, Func<ValueTask<long>> freeDiskBytes)
 {
     /// <summary>
     /// The part of the log's limit that a full snapshot releases as it proceeds. It begins with half of the log and the
@@ -27,6 +28,10 @@ internal sealed class ReplicaSnapshots<TResult>(
     private SnapshotId _lastCut = recovered;
     private long _clientReadAt;
     private MemorySnapshot<TResult>? _inMemory;
+    private bool _isPreparingForClient;
+
+    // Why the snapshot that a client has asked for has no room. The client learns it with its next request.
+    private (LogIndex Wanted, long At, string Reason)? _refusal;
 
     // The full snapshot that is being saved, and the sizes of the state and the log at its beginning.
     private (ReplicaCut Cut, long StateBytes, long LogBytes)? _fullSave;
@@ -38,6 +43,12 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     /// <summary>Whether a snapshot of this replica's state is on its way to the disk.</summary>
     public bool IsSaving { get; private set; }
+
+    /// <summary>Whether that snapshot is full on request. The node itself needs no such snapshot.</summary>
+    public bool IsSavingOptional { get; private set; }
+
+    /// <summary>How many of those have had no room.</summary>
+    public int GivenUp { get; private set; }
 
     /// <summary>The snapshot that was begun or restored last.</summary>
     public SnapshotId LastCut => _lastCut;
@@ -76,6 +87,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <inheritdoc cref="Persister.SnapshotInForce"/>
     public SnapshotId InForce => persister.SnapshotInForce;
 
+    private SnapshotId AppliedId => new(replica.Applied, raft.Log.TermAt(replica.Applied));
+
     /// <summary>Notes that the leader's snapshot has replaced the state. Later snapshots build on it.</summary>
     public void NoteInstalled(SnapshotId snapshot)
     {
@@ -97,13 +110,27 @@ internal sealed class ReplicaSnapshots<TResult>(
     }
 
     /// <summary>Begins a snapshot of all applied entries. No other snapshot may be in progress.</summary>
-    public void TakeNow(bool mustBeFull = false) =>
-        _ = TakeSnapshotAsync(new SnapshotId(replica.Applied, raft.Log.TermAt(replica.Applied)), mustBeFull);
+    public void TakeNow(bool mustBeFull = false) => _ = TakeSnapshotAsync(AppliedId, mustBeFull);
 
-    /// <summary>Like <see cref="TakeNow"/>, for a full snapshot that only saves space.</summary>
-    /// <exception cref="DiskFullException">The disk is full.</exception>
-    public Task TakeOptionalAsync() => TakeSnapshotAsync(
-        new SnapshotId(replica.Applied, raft.Log.TermAt(replica.Applied)), mustBeFull: true, isOptional: true);
+    /// <summary>Takes a full snapshot that the node can do without, after the one that is in progress.</summary>
+    /// <exception cref="DiskFullException">The disk has no room for it.</exception>
+    public async Task TakeOptionalAsync()
+    {
+        try
+        {
+            if (!await NewRoom().IsAmpleAsync(machine.StateBytes))
+                await WhenIdleAsync(RequireRoomAsync);
+            await WhenIdleAsync(() => TakeSnapshotAsync(AppliedId, mustBeFull: true, NewRoom()));
+        }
+        catch (Exception full) when (DiskFullException.IsCauseOf(full))
+        {
+            GivenUp++;
+            throw new DiskFullException(full.Message);
+        }
+    }
+
+    /// <summary>Creates the room for a snapshot that the node can do without.</summary>
+    public DiskRoom NewRoom() => new(freeDiskBytes, persister.SegmentBytes);
 
     /// <summary>Lets the snapshots go that were kept for an abandoned transfer or backup.</summary>
     public void ForgetIdleReaders() => persister.ForgetSnapshotReaders(reader => reader == NodeId.None
@@ -127,9 +154,10 @@ internal sealed class ReplicaSnapshots<TResult>(
 
         if ((persister.NewestFullSnapshot?.Id.Index ?? LogIndex.Zero) < snapshot.Index)
         {
+            ThrowIfRefused(snapshot.Index);
             // The snapshot goes to the disk first. Otherwise a slow client would keep the state frozen.
-            if (!IsSaving && replica.State.IsConsistent && replica.Applied >= snapshot.Index)
-                TakeNow(mustBeFull: true);
+            if (!IsSaving && !_isPreparingForClient && replica.Applied >= snapshot.Index)
+                replica.Background.Run(_ => PrepareForClientAsync(snapshot.Index));
             return null;
         }
 
@@ -145,6 +173,81 @@ internal sealed class ReplicaSnapshots<TResult>(
             replica.Fail(fault);
             return null;
         }
+    }
+
+    private async Task PrepareForClientAsync(LogIndex wanted)
+    {
+        _isPreparingForClient = true;
+        try
+        {
+            await TakeOptionalAsync();
+        }
+        catch (DiskFullException full)
+        {
+            _refusal = (wanted, now(), full.Message);
+        }
+
+        _isPreparingForClient = false;
+    }
+
+    /// <summary>A refusal counts once, because the operator may make room before the next attempt.</summary>
+    private void ThrowIfRefused(LogIndex index)
+    {
+        if (_refusal is not var (wanted, at, reason) || index > wanted)
+            return;
+        _refusal = null;
+        if (now() - at < BackupSilenceTicks)
+            throw new DiskFullException(reason);
+    }
+
+    /// <summary>Runs a step of an optional snapshot as soon as the state can be cut.</summary>
+    private async Task WhenIdleAsync(Func<Task> step)
+    {
+        while (!replica.IsStopped && (IsSaving || !replica.State.IsConsistent))
+            await replica.NextTurn.WaitAsync();
+        if (!replica.IsStopped && !raft.IsWithdrawn)
+            await step();
+    }
+
+    /// <summary>
+    /// Measures a full snapshot without writing it. After a real attempt that fails, the next snapshot must be full,
+    /// too. That one would stop the node, although the disk has room for the changes.
+    /// </summary>
+    private async Task RequireRoomAsync()
+    {
+        if (!machine.CanCutChanges || replica.Owner.CutForTrial() is not { } state)
+            return;
+        IsSaving = IsSavingOptional = true;
+        try
+        {
+            using var cut = new ReplicaCut(raft.ConfigurationAt(replica.Applied), state);
+            var piece = new ArrayBufferWriter<byte>();
+            var bytes = 0L;
+            for (var hasMore = true; hasMore && !replica.IsStopped; await Task.Yield())
+            {
+                piece.ResetWrittenCount();
+                hasMore = cut.WriteNext(piece);
+                bytes += piece.WrittenCount;
+            }
+
+            if (!replica.IsStopped)
+                await NewRoom().RequireAsync(SnapshotHeader.FileBytesFor(bytes, persister.ChunkBytes));
+        }
+        finally
+        {
+            IsSaving = IsSavingOptional = false;
+            replica.ScheduleTurn();
+        }
+    }
+
+    /// <summary>Deletes an old snapshot that only a slow client reads, if the next one may need its room.</summary>
+    private async Task TakeRoomFromClientAsync()
+    {
+        if (persister.NewestFullSnapshot is not { } newest || !HasReaderBefore(newest.Id.Index)
+            || await NewRoom().IsAmpleAsync(machine.StateBytes))
+            return;
+        persister.ForgetSnapshotReaders(reader => reader == NodeId.None);
+        await persister.DeleteObsoleteSnapshotsAsync();
     }
 
     /// <summary>
@@ -168,12 +271,13 @@ internal sealed class ReplicaSnapshots<TResult>(
     }
 
     /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
-    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeFull = false, bool isOptional = false)
+    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeFull = false, DiskRoom? room = null)
     {
         if (raft.IsWithdrawn)
             return;
         var wasSaving = IsSaving;
         IsSaving = true;
+        IsSavingOptional = mustBeFull;
         Moments.Reach(Moment.SnapshotCut);
         try
         {
@@ -184,10 +288,12 @@ internal sealed class ReplicaSnapshots<TResult>(
             _lastCut = snapshot;
             var state = isChanges ? machine.CutChanges() : machine.Cut();
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
+            if (!isChanges && room is null)
+                await TakeRoomFromClientAsync();
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;
             _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
-            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, isOptional);
+            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, room);
             if (replica.IsStopped)
                 return;
             // Nothing is written if the leader has sent this snapshot, or a later one is in force.
@@ -214,7 +320,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
         finally
         {
-            IsSaving = false;
+            IsSaving = IsSavingOptional = false;
             _fullSave = null;
             replica.ScheduleTurn();
         }

@@ -6,7 +6,8 @@ namespace RaftKv.Server;
 
 /// <summary>Reads the chunks of snapshots for followers, and stores those of the leader in order.</summary>
 internal sealed class SnapshotTransfers(
-    IReplicaLoop replica, Persister persister, ReplicaOptions options, ReplicaPeers peers)
+    IReplicaLoop replica, Raft raft, Persister persister, ReplicaOptions options, ReplicaPeers peers,
+    ReplicaNotices notices, Func<DiskRoom> newRoom)
 {
     /// <summary>The part of the log's memory that a window may use, because its chunks replace entries.</summary>
     private const int PartOfLog = 8;
@@ -16,6 +17,7 @@ internal sealed class SnapshotTransfers(
 
     // The first chunk is being stored.
     private readonly Queue<Message> _received = [];
+    private SnapshotId _lastWithoutRoom;
 
     /// <summary>The bytes of the received chunks that wait for the disk.</summary>
     public long QueuedBytes { get; private set; }
@@ -62,8 +64,10 @@ internal sealed class SnapshotTransfers(
             while (_received.TryPeek(out var message))
             {
                 var chunk = message.InstallSnapshot;
+                // A shard that moves here must not stop the node's other shards.
+                var room = raft.Configuration.IsVoter(raft.Id) ? null : newRoom();
                 var (nextOffset, complete) = await persister.StoreChunkAsync(
-                    chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
+                    chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data, room);
                 Moments.Reach(Moment.SnapshotChunkStored);
                 if (replica.IsStopped || replica.State.IsRestoring)
                     return;
@@ -74,6 +78,14 @@ internal sealed class SnapshotTransfers(
                 _received.Dequeue();
                 QueuedBytes -= chunk.Data.Length;
             }
+        }
+        catch (DiskFullException full)
+        {
+            // The leader gets no reply, so it sends the chunk again after a while.
+            var snapshot = _received.Peek().InstallSnapshot.Snapshot;
+            if (snapshot != _lastWithoutRoom)
+                notices.CannotReceive(full.Message);
+            _lastWithoutRoom = snapshot;
         }
         finally
         {

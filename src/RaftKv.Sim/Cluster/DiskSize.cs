@@ -1,0 +1,115 @@
+using RaftKv.Platform;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim.Cluster;
+
+/// <summary>
+/// The size of a machine's disk, which no exit or restart changes. A seed cannot know how much its node will need, so
+/// the disk grows with the files that the node must write, but never for an <see cref="OptionalSnapshot"/>. Such a disk
+/// is therefore no cause for an exit.
+/// </summary>
+internal sealed class DiskSize(SimWorld world, Machine machine)
+{
+    public const string Property = "optional work leaves room for the log";
+
+    private const int NoSpace = 28;
+
+    private long _bytes;
+    private bool _hasBeenShort;
+
+    /// <summary>The free space after the disk has grown; 0: the disk is endless.</summary>
+    public long SpareBytes { get; set; }
+
+    /// <summary>Whether the disk has a size, or a fault has filled it.</summary>
+    public bool IsLimited => SpareBytes > 0 || Volume.Faults.CapacityBytes < long.MaxValue;
+
+    private SimVolume Volume => machine.Disk.Volume;
+
+    /// <summary>The free space that the node sees.</summary>
+    public long MeasureFreeBytes()
+    {
+        NoteLimit();
+        return Math.Min(GrownBytes(), Volume.Faults.CapacityBytes) - Volume.UsedBytes;
+    }
+
+    /// <summary>Records that the node may have met the limit of its disk.</summary>
+    public void NoteLimit() => _hasBeenShort |= IsLimited;
+
+    /// <summary>Whether a failure is the refusal of a snapshot, and this disk can be its cause.</summary>
+    public bool Explains(Exception failure) => _hasBeenShort && IsRefusal(failure);
+
+    /// <summary>Whether a server has refused a snapshot for lack of room.</summary>
+    public static bool IsRefusal(Exception failure) =>
+        failure.Message.Contains(DiskFullException.Refusal, StringComparison.Ordinal);
+
+    /// <summary>Keeps a file that the node has just opened within the size.</summary>
+    public IDiskFile Limit(string name, IDiskFile file) =>
+        SpareBytes > 0 && OptionalSnapshot.In(name, machine) is not null
+            ? new LimitedFile(this, Subdirectory.PrefixOf(machine.Directory) + name, file)
+            : file;
+
+    private long GrownBytes()
+    {
+        if (SpareBytes == 0)
+            return long.MaxValue;
+        if (Volume.UsedBytes > _bytes)
+            _bytes = Volume.UsedBytes + SpareBytes;
+        return _bytes;
+    }
+
+    /// <summary>The bytes that a file could have, beside all others.</summary>
+    private long RoomOf(string name) =>
+        GrownBytes() - Volume.UsedBytes + (Volume.Files.GetValueOrDefault(name)?.Length ?? 0);
+
+    private void RequireRoomForLog(string name, long roomBytes, long fileBytes)
+    {
+        var segmentBytes = machine.Node?.Options.Storage.SegmentBytes;
+        if (roomBytes >= segmentBytes && roomBytes - fileBytes < segmentBytes)
+            world.Fail(
+                Property,
+                $"on {machine.Address}, {name} takes {fileBytes} of {roomBytes} free bytes, but the next segment "
+                + $"needs {segmentBytes}");
+    }
+
+    private sealed class LimitedFile(DiskSize disk, string name, IDiskFile file) : IDiskFile
+    {
+        private readonly (long Room, int Changes) _atOpening = (disk.RoomOf(name), disk.Volume.NameChanges);
+        private bool _isFull;
+
+        public long Length => file.Length;
+
+        public ValueTask<int> ReadAsync(long offset, Memory<byte> destination) => file.ReadAsync(offset, destination);
+
+        public void Write(long offset, ReadOnlyMemory<byte> data)
+        {
+            if (TryGrow(offset + data.Length))
+                file.Write(offset, data);
+        }
+
+        public void SetLength(long length)
+        {
+            if (TryGrow(length))
+                file.SetLength(length);
+        }
+
+        public async ValueTask FlushAsync()
+        {
+            await file.FlushAsync();
+            if (_isFull)
+                throw new IOException($"{name}: no space is left on the disk", NoSpace);
+        }
+
+        public void Dispose() => file.Dispose();
+
+        private bool TryGrow(long length)
+        {
+            var room = disk.RoomOf(name);
+            _isFull |= length > room;
+            // The node cannot know at once what other files have taken meanwhile.
+            if (!_isFull && (room, disk.Volume.NameChanges) == _atOpening)
+                disk.RequireRoomForLog(name, room, length);
+            return !_isFull;
+        }
+    }
+}

@@ -1,0 +1,69 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+
+namespace RaftKv.Sim.Faults;
+
+/// <summary>
+/// Asks any server for a backup now and then. The requests begin on its loop, so that they suit every kind of seed.
+/// </summary>
+internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+    : RepeatingFaults(world, configuration.ClusterFaults.BackupEvery, Lanes.Cluster.BackupRequests)
+{
+    /// <summary>Lets a replica save its whole state, if its disk has room.</summary>
+    public static void TakeSnapshot(Replica<KvResult> replica) => replica.Background.Run(async _ =>
+    {
+        try
+        {
+            await replica.Snapshots.TakeOptionalAsync();
+        }
+        catch (DiskFullException)
+        {
+            // Nobody waits for this snapshot.
+        }
+    });
+
+    protected override void Strike()
+    {
+        var host = Choose.Choose("host", cluster.Machines.Count);
+        if (cluster.ServersOn(host).ToArray() is not [_, ..] servers)
+            return;
+        var server = Choose.One(servers);
+        var machine = cluster.Machines[host];
+        World.Scheduler.Record(
+            null, TraceKind.Fault, host, server.Group.Value, $"{machine.Host} is asked for a backup of {server.Group}");
+        machine.Host.Post(() => server.Replica.Background.Run(_ => ReadAsync(server)));
+    }
+
+    /// <summary>Reads only the beginning and the end. The operator's backups check the content.</summary>
+    private async Task ReadAsync(KvServer server)
+    {
+        var replica = server.Replica;
+        var wanted = new SnapshotId(replica.Applied, Term.Zero);
+        var offset = 0L;
+        try
+        {
+            while (wanted.Index > LogIndex.Zero && replica is { IsStopped: false, Owner.Difference: null })
+            {
+                if (await replica.Snapshots.ReadForClientAsync(new(wanted, offset)) is not { } chunk)
+                {
+                    await Task.Delay(configuration.ElectionTimeout / 4, server.Node.Time);
+                    continue;
+                }
+
+                if (chunk.Offset + chunk.Data.Length == chunk.TotalBytes)
+                    return;
+                wanted = chunk.Snapshot;
+                offset = chunk.TotalBytes;
+            }
+        }
+        catch (DiskFullException)
+        {
+            //SITUATION
+        }
+    }
+}
