@@ -113,6 +113,9 @@ internal enum Situation
     /// <summary>A class that has run commands begins a newer version.</summary>
     ClassUpgradedWithData,
 
+    /// <summary>A committed entry waits while its leader checks a version for several election time-outs.</summary>
+    EntryWaitsForLongCheck,
+
     /// <summary>A leader takes the move of a shard back, because the new node has too little memory.</summary>
     ShardMoveTakenBack,
 

@@ -13,6 +13,9 @@ internal sealed record ClassSettings
     /// <summary>The mean time between two restarts with newer code; zero: only an operator deploys.</summary>
     public TimeSpan DeployEvery { get; init; }
 
+    /// <summary>How long the check for a version takes, and so does a reload at its beginning.</summary>
+    public TimeSpan VersionWork { get; init; }
+
     /// <summary>The length of a snapshot at which the state fills the memory; 0: there is no limit.</summary>
     public int RoomBytes { get; init; }
 
@@ -36,7 +39,7 @@ internal sealed record ClassSettings
 
     /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
     public static ClassSettings? Draw(
-        IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode)
+        IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode, TimeSpan electionTimeout)
     {
         // Other kinds count on calm servers.
         var deploys = kind is SeedKind.General or SeedKind.Snapshots or SeedKind.Rivals or SeedKind.Members
@@ -54,6 +57,9 @@ internal sealed record ClassSettings
             BeginsWithWrongClock = Often(choose, "wrong first clock"),
             StartsAuto = deploys && keepsFounders && choose.Choose("starts by itself", 3) > 0,
             WaitsForAllMembers = Often(choose, "waits for all members"),
+            VersionWork = deploys || kind == SeedKind.Operator
+                ? electionTimeout * Pick(choose, "work for a version", 0, 3, 3, 5)
+                : default,
         };
     }
 }

@@ -101,7 +101,9 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         var roundTrip = FaultChoices.LongestRoundTrip(ElectionTimeout, workload, limits.SessionTimeout);
         var faults = Faults.DrawForCluster(choose, this, nodes, duration, roundTrip);
         var raft = DrawRaft(choose, hasReadLeases, faults);
-        var hosted = HostsClass && TestsServers ? ClassSettings.Draw(choose, Kind, faults, duration / nodes) : null;
+        var hosted = HostsClass && TestsServers
+            ? ClassSettings.Draw(choose, Kind, faults, duration / nodes, ElectionTimeout)
+            : null;
         // The host of a class has no option to turn pre-votes off, and Start=Auto takes any term for a running cluster.
         if (hosted is { StartsAuto: true })
             raft = raft with { PreVoters = AllServers };

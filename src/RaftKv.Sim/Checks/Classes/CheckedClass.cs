@@ -7,7 +7,9 @@ namespace RaftKv.Sim.Checks;
 /// <param name="release">The code.</param>
 /// <param name="checks">The checks, which all servers share.</param>
 /// <param name="heapBytesPerByte">The memory for each byte of a snapshot. Real allocations are not repeatable.</param>
-internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, long heapBytesPerByte) : IHostedClass
+/// <param name="pauses">Learns of the work for versions.</param>
+internal sealed class CheckedClass(
+    ReplicatedClass release, CallChecks checks, long heapBytesPerByte, VersionPauses pauses) : IHostedClass
 {
     public ReplicatedClass Release => release;
 
@@ -28,18 +30,18 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
 
     public IHostedInstance Create(HostedVersion version)
     {
-        var created = new CheckedInstance(release.Create(version), checks, heapBytesPerByte);
+        var created = new CheckedInstance(release.Create(version), checks, heapBytesPerByte, pauses);
         checks.Created(created.State);
         return created;
     }
 
     public IHostedInstance Load(ReadOnlyMemory<byte> state, HostedVersion version) =>
-        new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heapBytesPerByte);
+        new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heapBytesPerByte, pauses);
 
     public void Check(StateSnapshot snapshot, HostedVersion version) => release.Check(snapshot, version);
 
-    private sealed class CheckedInstance(ClassInstance instance, CallChecks checks, long heapBytesPerByte)
-        : IHostedInstance
+    private sealed class CheckedInstance(
+        ClassInstance instance, CallChecks checks, long heapBytesPerByte, VersionPauses pauses) : IHostedInstance
     {
         // The time of the last command.
         private long _timeMs;
@@ -80,11 +82,18 @@ internal sealed class CheckedClass(ReplicatedClass release, CallChecks checks, l
         public IHostedInstance Upgrade(HostedVersion version, bool convertsTimers, Action<byte[]>? reloaded)
         {
             PendingTimer[] timers = [.. instance.Timers.All];
+            if (ReloadsFor(version))
+                pauses.Note(new VersionWork(version, IsCheck: false));
             var upgraded = instance.Upgrade(version, convertsTimers, reloaded);
             checks.ReportTimers(TimerCheck.ProblemOfUpgrade(timers, upgraded));
-            return new CheckedInstance(upgraded, checks, heapBytesPerByte) { _timeMs = _timeMs };
+            return new CheckedInstance(upgraded, checks, heapBytesPerByte, pauses) { _timeMs = _timeMs };
         }
 
-        public string? FindObstacle(HostedVersion version) => instance.FindObstacle(version);
+        public string? FindObstacle(HostedVersion version)
+        {
+            var obstacle = instance.FindObstacle(version);
+            pauses.Note(new VersionWork(version, IsCheck: true, obstacle));
+            return obstacle;
+        }
     }
 }

@@ -41,14 +41,17 @@ internal sealed class ClassServers : RepeatingFaults
         _shadows = run.World.Decisions.Stream(Concern.Workload, 7);
         var checks = new CallChecks(run, tested);
         var heapBytesPerByte = RoomBytes == 0 ? 0 : new MemoryPolicy(MemoryLimitBytes).SmallStoreBytes / RoomBytes;
-        _releases =
-            [.. tested.Older.Append(tested.Class).Select(code => new CheckedClass(code, checks, heapBytesPerByte))];
+        Pauses = new VersionPauses(run.World, cluster.Situations);
+        var codes = tested.Older.Append(tested.Class);
+        _releases = [.. codes.Select(code => new CheckedClass(code, checks, heapBytesPerByte, Pauses))];
         _deployed = Math.Clamp(configuration.Class?.FirstRelease ?? 0, 0, _releases.Length - 1);
         cluster.Configure = WithClass;
     }
 
     /// <inheritdoc cref="ClassSettings.RoomBytes"/>
     public int RoomBytes => _configuration.Class?.RoomBytes ?? 0;
+
+    public VersionPauses Pauses { get; }
 
     /// <summary>The latest deployed code.</summary>
     public ReplicatedClass Code => _releases[_deployed].Release;
@@ -131,6 +134,9 @@ internal sealed class ClassServers : RepeatingFaults
         else
             await Task.Yield();
         await (machine?.WorkerDelay ?? Task.CompletedTask);
-        job();
+        if (machine?.Server is { } server && _configuration.Class is { } settings && !IsStopped)
+            await Pauses.RunAsync(job, server, settings.VersionWork);
+        else
+            job();
     }
 }
