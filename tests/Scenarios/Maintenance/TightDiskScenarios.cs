@@ -1,0 +1,165 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Sharding;
+using RaftKv.Sim.Cluster;
+using RaftKv.Storage;
+using Xunit;
+using static RaftKv.Scenarios.Operations.OperatorLab;
+
+namespace RaftKv.Scenarios.Operations;
+
+/// <summary>Optional work on disks that are nearly full. A segment has 64 KiB.</summary>
+public sealed class TightDiskScenarios
+{
+    /// <summary>All keys together have about 20 KB.</summary>
+    private static readonly string _value = new('v', 500);
+
+    [Fact]
+    public void A_backup_comes_from_the_member_with_room_and_fails_at_once_if_none_has() => Run(lab =>
+    {
+        var nodes = Fill(lab, 3, _value);
+        var running = Array.ConvertAll(nodes, node => node.Node);
+        var leader = nodes.Single(node => node.Server!.Replica.Raft.Role == Role.Leader);
+        Array.ForEach(nodes, node => LeaveFree(node, 5000));
+        var began = lab.World.Now;
+
+        var refusal = Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
+
+        Assert.InRange((lab.World.Now - began).TotalSeconds, 0, 1);
+        Assert.Contains("Free some space", refusal.Message);
+        Assert.DoesNotContain("etcdctl", refusal.Message);
+        LeaveFree(leader, 1 << 20);
+        lab.Ask(nodes, async clerk =>
+            Assert.Equal(leader.Address, (await StoreBackup.SaveAsync(clerk, lab.Backups, "backup"))[0].Server));
+        Assert.Equal(running, nodes.Select(node => node.Node));
+    });
+
+    [Fact]
+    public void A_member_with_the_etcd_API_names_the_backup_that_needs_no_room() => Run(lab =>
+    {
+        var nodes = lab.FoundWithFlags(1);
+        LeaveFree(nodes[0], 0);
+
+        Assert.Contains("`etcdctl snapshot save`", Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes)).Message);
+    });
+
+    [Theory]
+    [InlineData(100_000, true)]
+    [InlineData(70_000, false)]
+    [InlineData(30_000, true)]
+    public void A_backup_takes_only_room_that_the_next_segment_cannot_use(int freeBytes, bool isMade) => Run(lab =>
+    {
+        var nodes = Fill(lab, 1, _value);
+        LeaveFree(nodes[0], freeBytes);
+
+        var failure = Record.Exception(() => lab.Save(nodes));
+
+        Assert.Equal(isMade ? null : typeof(ClerkRefusedException), failure?.GetType());
+    });
+
+    [Fact]
+    public void A_backup_of_small_keys_needs_less_room_than_their_memory() => Run(lab =>
+    {
+        var nodes = Fill(lab, 1, "v");
+        LeaveFree(nodes[0], nodes[0].Server!.StateMachine.StateBytes / 2);
+
+        lab.Save(nodes);
+
+        Assert.True(lab.HasBackup);
+    });
+
+    [Fact]
+    public void After_a_refused_backup_the_next_snapshot_still_has_only_the_changes() => Run(lab =>
+    {
+        var nodes = Fill(lab, 1, _value);
+        lab.Save(nodes);
+        Put(lab, nodes, "before");
+        LeaveFree(nodes[0], 5000);
+        Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
+        Put(lab, nodes, "after");
+
+        TakeSnapshot(lab, nodes[0]);
+
+        Assert.Contains(nodes[0].Files.Names, name => name.EndsWith("-changes", StringComparison.Ordinal));
+        nodes[0].Serve();
+        Assert.Equal(Keys + 2, nodes[0].Server!.StateMachine.KeyCount);
+    });
+
+    [Fact]
+    public void An_abandoned_backup_gives_its_room_to_the_next_snapshot() => Run(lab =>
+    {
+        var nodes = Fill(lab, 1, "v");
+        var running = nodes[0].Node;
+        lab.Ask(nodes, async clerk => await clerk.ReadSnapshotAsync(nodes[0].Address).FirstAsync());
+        Put(lab, nodes, "first");
+        TakeSnapshot(lab, nodes[0]);
+        Assert.Equal(2, nodes[0].Files.WholeSnapshotsOf(GroupId.First));
+        Put(lab, nodes, "second");
+        LeaveFree(nodes[0], 500);
+
+        TakeSnapshot(lab, nodes[0]);
+
+        Assert.Same(running, nodes[0].Node);
+    });
+
+    [Fact]
+    public void A_shard_waits_until_its_new_node_has_room() => Run(lab =>
+    {
+        var nodes = lab.Found(1, shards: 1);
+        var target = lab.Join(nodes, 2, shards: 1);
+        var running = target.Node;
+        lab.PutAll(nodes, _value);
+        LeaveFree(target, 5000);
+
+        lab.Ask(nodes, async clerk =>
+        {
+            await using var administrator = new ShardAdministrator(clerk);
+            await administrator.MoveAsync(1, [2]);
+        });
+
+        lab.Sleep(5);
+        Assert.Same(running, target.Node);
+        Assert.Contains(lab.Warnings, line => line.Contains("until its disk has more room", StringComparison.Ordinal));
+        LeaveFree(target, 1 << 20);
+        lab.Await("the move", () => KnownCluster.ServersOf(target).Any(each => each.StateMachine.KeyCount == Keys));
+    });
+
+    [Fact]
+    public void The_repair_of_a_peer_does_not_stop_a_leader_without_room() => Run(lab =>
+    {
+        var nodes = Fill(lab, 3, _value);
+        var running = Array.ConvertAll(nodes[1..], node => node.Node);
+        nodes[0].Stop();
+        Array.ForEach(nodes[1..], node => LeaveFree(node, 5000));
+        var options = new ClerkOptions { ClusterId = OperatorLab.Cluster, Endpoints = AddressesOf(nodes[1..]) };
+
+        var refusal = Assert.Throws<ClerkRefusedException>(() => nodes[0].Run(
+            async platform => await RepairSnapshot.ReadAsync(platform, options, nodes[0].Member, 0).CountAsync()));
+
+        Assert.Contains(DiskFullException.Refusal, refusal.Message);
+        Assert.Equal(running, nodes[1..].Select(node => node.Node));
+    });
+
+    private static Machine[] Fill(OperatorLab lab, int members, string value)
+    {
+        lab.SnapshotEveryEntries = 1_000_000;
+        var nodes = lab.Found(members);
+        lab.Sleep(2);
+        lab.PutAll(nodes, value);
+        lab.Sleep(1);
+        return nodes;
+    }
+
+    private static void Put(OperatorLab lab, Machine[] nodes, string key) =>
+        lab.Ask(nodes, async clerk => await clerk.PutAsync(key, "v"));
+
+    private static void TakeSnapshot(OperatorLab lab, Machine node)
+    {
+        node.Host.Post(() => node.Server!.Replica.Snapshots.TakeNow());
+        lab.Sleep(1);
+    }
+
+    private static void LeaveFree(Machine node, long bytes) =>
+        node.Host.DiskFaults.CapacityBytes = node.Disk.Volume.UsedBytes + bytes;
+}
