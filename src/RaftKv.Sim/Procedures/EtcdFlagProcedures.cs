@@ -153,7 +153,7 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
 
     /// <summary>
     /// Two founders of a grown cluster start without their volumes, while nobody can warn them. One of them founds
-    /// again. Both must exit when the others are back.
+    /// again. Neither may take part when the others are back.
     /// </summary>
     public bool LoseTwoFounders()
     {
@@ -172,7 +172,9 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         site.Lend(lost[0]);
         FoundAgain(lost[0], lost[1]);
         site.InAnyOrder(Nodes.Except(lost), other => Start(other, _flags[other]));
-        Array.ForEach(lost, RequireExit);
+        // With TLS, a founder hears only the members that its flags name, and those of which they tell it.
+        RequireStaysOut(lost[0], mustExit: _flags[lost[0]].Initial.Intersect(Nodes).Except(lost).Any());
+        RequireStaysOut(lost[1], mustExit: true);
         site.Lend(null);
         foreach (var node in lost)
         {
@@ -216,13 +218,16 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         founder.Stop();
     }
 
-    private void RequireExit(Machine node)
+    private void RequireStaysOut(Machine node, bool mustExit)
     {
         IOException? refusal = null;
         node.Start(0, joins: false, [], reason => refusal = reason);
-        site.World.Await($"the exit of {node.Address}", () => refusal is not null || TakesPart());
+        if (mustExit)
+            site.World.Await($"the exit of {node.Address}", () => refusal is not null || TakesPart());
+        else
+            site.World.Sleep(BlankServer.TimeToListen(node.Options) * 2);
         Promise.LostData.Require(
-            refusal is MissingStorageException && !TakesPart(), $"{node.Address} returns without its data");
+            refusal is null or MissingStorageException && !TakesPart(), $"{node.Address} returns without its data");
         node.Stop();
 
         bool TakesPart() => node.Server?.Replica.Raft.Term > Term.Zero;

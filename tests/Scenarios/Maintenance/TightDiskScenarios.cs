@@ -112,7 +112,7 @@ public sealed class TightDiskScenarios
         lab.PutAll(nodes, _value);
         LeaveFree(target, 5000);
 
-        lab.Ask(nodes, async clerk =>
+        var finishMove = lab.Begin(nodes, async clerk =>
         {
             await using var administrator = new ShardAdministrator(clerk);
             await administrator.MoveAsync(1, [2]);
@@ -122,7 +122,8 @@ public sealed class TightDiskScenarios
         Assert.Same(running, target.Node);
         Assert.Contains(lab.Warnings, line => line.Contains("until its disk has more room", StringComparison.Ordinal));
         LeaveFree(target, 1 << 20);
-        lab.Await("the move", () => KnownCluster.ServersOf(target).Any(each => each.StateMachine.KeyCount == Keys));
+        finishMove();
+        Assert.Contains(KnownCluster.ServersOf(target), server => server.StateMachine.KeyCount == Keys);
     });
 
     [Fact]
