@@ -45,7 +45,7 @@ internal sealed class StoppedNode : IDisposable
     /// <param name="revisionBump">How far the revision moves ahead.</param>
     /// <param name="hasConsent">Whether to recover. Otherwise, the data is only read.</param>
     /// <param name="review">Looks at what was found, and throws to prevent the recovery.</param>
-    public Task RecoverAsync(long revisionBump, bool hasConsent, Action<StoreRecovery> review) =>
+    public Task RecoverAsync(long revisionBump, bool hasConsent, Func<StoreRecovery, Task> review) =>
         _machine.RunAsync(async platform =>
         {
             var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
@@ -65,7 +65,7 @@ internal sealed class StoppedNode : IDisposable
                 }
             }
 
-            review(recovery);
+            await review(recovery);
             if (hasConsent)
                 await recovery.CompleteAsync(platform.Entropy, revisionBump);
             return hasConsent;

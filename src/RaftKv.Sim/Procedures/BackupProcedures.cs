@@ -70,6 +70,9 @@ internal sealed class BackupProcedures
     /// <summary>The cluster must refuse the backup itself, whether or not the user may read all keys.</summary>
     public bool SaveWithoutRoot()
     {
+        // A recovery has lost the users, and has said so.
+        if (_site.Clerks?.Store.Users?.EnforcedSince is null)
+            return false;
         _guest ??= _site.NewMachine(_site.Pick(["owner", "viewer"]), 1);
         var guest = _guest;
         var what = $"a backup for the user {guest.Address}";

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
@@ -51,6 +52,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         }
 
         RequireNoForeignCopy(old, node);
+        FollowAuthentication(old, node, copies, found);
         var isAnyMachine = bump == 0 && old.Shards == 0 && copies.Length == 0;
         Func<NodePlatform, Task> command = platform =>
             isAnyMachine ? RecoverGroupAsync(node, platform) : CompleteAsync(node, copies, bump, platform);
@@ -75,6 +77,26 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
 
     private static bool HasJoined(KnownCluster cluster, Machine learner) =>
         cluster.Groups[0].ReplicasOf(learner.Id).Any(replica => replica.Durable.Index > LogIndex.Zero);
+
+    /// <summary>A survivor that lags may lack the users. The command must say so, and then nobody is denied.</summary>
+    private void FollowAuthentication(KnownCluster old, Machine node, string[] copies, Findings found)
+    {
+        if (site.Clerks?.Store.Users is not { } users)
+            return;
+        var isOn = false;
+        var failure = site.Offline(node, async platform =>
+        {
+            using var recovery = await OpenAsync(node, copies, platform);
+            isOn = (await recovery.ReadKeptAsync(RestoredUsers.Of)).Enabled;
+        });
+        var log = found.Copies[0].Log;
+        var kept = LogStep.Replay(old.Groups[0].StepAt(log.LastIndex, log.LastTerm), site.Sizes);
+        Promise.Restore.Require(
+            failure is null && isOn == RestoredUsers.Of(kept).Enabled,
+            $"`recover` wrongly says that authentication will be {(isOn ? "on" : "off")}. {failure?.Message}");
+        if (!isOn)
+            users.EnforcedSince = null;
+    }
 
     private void NoteSituations(Configuration recovered)
     {

@@ -84,6 +84,22 @@ internal sealed class StoreRecovery : IDisposable
         await ReadAsync(disk, isOld ? FirstReleaseLog.NodeOf(sector) : SegmentHeader.OwnerOf(sector, name).Node);
     }
 
+    /// <summary>Looks at the first group of the new cluster, which has the users. It changes no file.</summary>
+    public async Task<T> ReadKeptAsync<T>(Func<KvStateMachine, T> read)
+    {
+        var store = new KvStateMachine(_options.KeyValue);
+        try
+        {
+            if (IsKept(0))
+                await StoredState.ReplayAsync(Newest(0)!.Data, store);
+            return read(store);
+        }
+        finally
+        {
+            store.Close();
+        }
+    }
+
     /// <summary>Makes the node the only member of a new cluster, with all shards.</summary>
     /// <param name="entropy">Creates the new cluster's fingerprint.</param>
     /// <param name="revisionBump">See <see cref="StoreBackup.RestoreAsync"/>.</param>

@@ -63,7 +63,7 @@ internal static class RecoverCommand
             var (advice, agrees) = ("", parsed.GetValue(consent));
             try
             {
-                await node.RecoverAsync(parsed.GetValue(bump), agrees, Review);
+                await node.RecoverAsync(parsed.GetValue(bump), agrees, ReviewCopiesAsync);
             }
             catch (CorruptStorageException damage)
             {
@@ -74,12 +74,13 @@ internal static class RecoverCommand
             await output.WriteLineAsync($"{Environment.NewLine}{advice}");
             return ExitCode.Good;
 
-            void Review(StoreRecovery found)
+            async Task ReviewCopiesAsync(StoreRecovery found)
             {
                 if (found.Copies.Count == 0)
                     throw new IOException($"Node {options.Id} has no data of a cluster: there is nothing to recover.");
-                foreach (var line in Describe(options, found))
-                    output.WriteLine(line);
+                var users = await found.ReadKeptAsync(RestoredUsers.Of);
+                foreach (var line in Describe(options, found).Append(SalvageWarning.Of(users.Enabled)))
+                    await output.WriteLineAsync(line);
                 if (agrees && found.MissingShards.Count > 0 && !parsed.GetValue(withoutShards))
                     throw new UsageException(
                         "Shards are missing, so nothing has changed. Name the directories of other survivors with "
@@ -154,8 +155,6 @@ internal static class RecoverCommand
             yield return line;
         yield return "The new cluster keeps all these entries, committed or not. Later writes are lost, even if";
         yield return "clients were told that they succeeded.";
-        if (found.Shards == 0)
-            yield return "That includes changes of users and `auth enable`, so check them before clients connect.";
         foreach (var line in copies.SelectMany(copy => Omissions(copy.Shard, copy.Log.Unreadable)))
             yield return line;
     }
