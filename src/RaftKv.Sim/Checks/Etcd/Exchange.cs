@@ -25,7 +25,7 @@ internal sealed class Exchange(string name, int member, string path)
 
     public bool RequiresLeader { get; init; }
 
-    /// <summary>Whether the member knew a leader when it began the call.</summary>
+    /// <summary>Whether the member knew a leader when it took the request, which may have waited.</summary>
     public bool HadLeader { get; set; }
 
     public List<Timed> Requests { get; } = [];

@@ -94,6 +94,7 @@ internal sealed class EtcdMembers
         var call = new ServedCall(client, port.Loop, connection, _settings.Window)
         {
             Monitor = port.Monitor,
+            Reading = () => exchange.HadLeader = raft.Leader != NodeId.None,
             Sending = () =>
             {
                 exchange.Snapshots = (before, port.Snapshots);
@@ -122,7 +123,6 @@ internal sealed class EtcdMembers
 
         void Run(object? state)
         {
-            exchange.HadLeader = raft.Leader != NodeId.None;
             if (exchange.Request is RangeRequest { Serializable: false })
                 NoteBarrier(port);
             call.Run(port.Services);
