@@ -23,7 +23,7 @@ internal abstract class FaultInjector(SimWorld world, Lane lane)
     public abstract void Start();
 
     /// <summary>Ends the faults and their repairs. The caller repairs everything at once.</summary>
-    public void Stop() => IsStopped = true;
+    public virtual void Stop() => IsStopped = true;
 
     /// <summary>Begins an incident, unless it is not in the plan of the run.</summary>
     protected void Begin(Action incident)

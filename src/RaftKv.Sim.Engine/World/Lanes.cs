@@ -89,6 +89,7 @@ internal static class Lanes
         public static Lane Refusals { get; } = new(Concern.Crash, 17);
         public static Lane MinorityFaults { get; } = new(Concern.Crash, 30);
         public static Lane RoutineWork { get; } = new(Concern.Crash, 31);
+        public static Lane RestartChecks { get; } = new(Concern.Crash, 32);
         public static Lane DamagedCopy { get; } = new(Concern.Crash, int.MaxValue);
 
         public static Lane SlowLinks { get; } = new(Concern.Partition, 1);

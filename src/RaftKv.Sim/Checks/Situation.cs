@@ -50,6 +50,18 @@ internal enum Situation
     /// <summary>A leader is elected while links between servers are down for good.</summary>
     ElectedInLastingPartition,
 
+    /// <summary>A fault hits a leader, and spares a majority.</summary>
+    LeaderOfHealthyMajorityFails,
+
+    /// <summary>A backup is complete, and a steady client was served meanwhile.</summary>
+    BackupBesideSteadyClient,
+
+    /// <summary>A rolling upgrade is complete, and a steady client was served meanwhile.</summary>
+    UpgradeBesideSteadyClient,
+
+    /// <summary>A voter is replaced, and a steady client was served meanwhile.</summary>
+    ReplacementBesideSteadyClient,
+
     /// <summary>The clocks of all servers pass 2³¹ ms.</summary>
     ProcessesOlderThan25Days,
 

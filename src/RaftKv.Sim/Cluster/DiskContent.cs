@@ -41,7 +41,8 @@ internal sealed record DiskContent(RecoveredState Log, ulong SnapshotHash)
             + $"#{entries.GetCurrentHashAsUInt64():x}";
     }
 
-    private static RecoveredState Read(
+    /// <summary>Reads the log, and gives the snapshot to a restore if there is one.</summary>
+    public static RecoveredState Read(
         KvServer server, IReadOnlyDictionary<string, SimFile> files, ISnapshotRestore? restore)
     {
         // Faults must not aim at the moments of this start.

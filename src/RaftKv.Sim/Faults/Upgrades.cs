@@ -14,11 +14,13 @@ internal sealed class Upgrades : FaultInjector
     private static readonly int _newest = ProtocolVersions.Supported.Newest;
 
     private readonly List<Machine> _older = [];
+    private readonly SimCluster _cluster;
     private readonly SeedConfiguration _configuration;
 
     public Upgrades(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
         : base(world, Lanes.Cluster.Upgrades)
     {
+        _cluster = cluster;
         _configuration = configuration;
         var oldest = configuration.ClusterFaults.UpgradesFrom;
         if (oldest == 0 || oldest >= _newest)
@@ -26,7 +28,7 @@ internal sealed class Upgrades : FaultInjector
         _older.AddRange(cluster.Machines.Where(InstallOlder));
         cluster.MachineAdded += machine =>
         {
-            if (World.Now < configuration.Faults.Duration && InstallOlder(machine))
+            if (IsRandom && !IsStopped && World.Now < configuration.Faults.Duration && InstallOlder(machine))
                 UpgradeLater(machine);
         };
 
@@ -37,7 +39,24 @@ internal sealed class Upgrades : FaultInjector
         }
     }
 
-    public override void Start() => _older.ForEach(UpgradeLater);
+    /// <summary>Beside a steady client, an operator upgrades one machine after the other.</summary>
+    private bool IsRandom => _configuration.Availability is null;
+
+    public override void Start()
+    {
+        if (IsRandom)
+            _older.ForEach(UpgradeLater);
+    }
+
+    /// <summary>The faults may end before their time. The repair then starts the upgraded machines.</summary>
+    public override void Stop()
+    {
+        base.Stop();
+        if (_configuration.ClusterFaults.UpgradesFrom == 0)
+            return;
+        foreach (var machine in _cluster.Machines)
+            Upgrade(machine, TimeSpan.Zero);
+    }
 
     /// <summary>Whether the cluster can begin its newer format while a machine keeps running.</summary>
     public bool CanFinishWithout(Machine machine) =>

@@ -138,6 +138,15 @@ internal sealed record EtcdSettings
         return WithClients(seed, etcd) with { ThinkTime = [1], Limits = seed.Limits with { ScanItems = [2, 1000] } };
     }
 
+    /// <summary>Like <see cref="Choices"/>, without all that rightly refuses or delays a short call.</summary>
+    public static SeedChoices ChoicesBesideSteadyClient(SeedChoices seed, IDecisions choose)
+    {
+        var mix = EtcdMix.Draw(choose) with { Members = 0 };
+        var etcd = Draw(choose, seed, mix, seed.Keys.Max(), hasShortValues: false);
+        var limits = etcd.Limits with { MaxAnswerMemoryBytes = 0, MaxRangeMemoryBytes = int.MaxValue };
+        return WithClients(seed, etcd with { Limits = limits, Space = null, StallTime = default });
+    }
+
     /// <summary>The model has one set of limits, and no compaction by size.</summary>
     private static SeedChoices WithClients(SeedChoices seed, EtcdSettings etcd) => seed with
     {

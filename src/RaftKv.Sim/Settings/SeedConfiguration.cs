@@ -91,6 +91,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public BottleneckSettings? Bottleneck { get; init; }
 
+    /// <summary>The faults that spare a majority, and the routine work beside them; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public AvailabilitySettings? Availability { get; init; }
+
     /// <summary>What a user has done in the page of <c>play</c>, in the order of time; null: no user.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<UserAction>? Script { get; init; }
@@ -100,5 +104,6 @@ internal sealed record SeedConfiguration : ScenarioSettings
 
     /// <summary>Whether no fault, client or operator changes the members of the first group.</summary>
     public bool HasFixedMembers() => Operator is null && Operations is not { ChangesMembers: true }
+        && Availability is not { ReplacesMembers: true }
         && ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0, HasLearner: false };
 }

@@ -7,6 +7,7 @@ internal enum SeedKind
     Operations,
     Operator,
     Bottleneck,
+    Availability,
 
     // The other kinds have Clerks with the plain mix, or a replicated class.
     General,
@@ -15,9 +16,11 @@ internal enum SeedKind
     Members,
     Rivals,
     HeldReplies,
-    HangingDisk,
     Hours,
     Refusals,
     SlowConnects,
+
+    // Only the schedules of releases up to 0.7.0 have these.
+    HangingDisk,
     SlowLeader,
 }

@@ -13,17 +13,17 @@ internal static class SeedKinds
     /// <summary>One in this many seeds of the plain kinds hosts the sweep's own class.</summary>
     private const int SeedsPerClass = 4;
 
-    /// <summary>The kinds that suit any state machine, each with its percentage of a sweep's seeds.</summary>
-    private static readonly (int Percent, SeedKind Kind)[] _plain =
+    /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
+    private static readonly (int Weight, SeedKind Kind)[] _plain =
     [
         (5, SeedKind.General), (8, SeedKind.Snapshots), (5, SeedKind.ReadLeases), (6, SeedKind.Members),
-        (6, SeedKind.Rivals), (2, SeedKind.HeldReplies), (2, SeedKind.HangingDisk), (1, SeedKind.Hours),
-        (3, SeedKind.Refusals), (1, SeedKind.SlowConnects),
+        (6, SeedKind.Rivals), (2, SeedKind.HeldReplies), (1, SeedKind.Hours), (3, SeedKind.Refusals),
+        (1, SeedKind.SlowConnects),
     ];
 
-    private static readonly (int Percent, SeedKind Kind)[] _all =
+    private static readonly (int Weight, SeedKind Kind)[] _all =
     [
-        (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (21, SeedKind.Operations), (1, SeedKind.SlowLeader),
+        (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (21, SeedKind.Operations), (7, SeedKind.Availability),
         (15, SeedKind.Operator), .. _plain,
     ];
 
@@ -31,6 +31,8 @@ internal static class SeedKinds
     public static SeedConfiguration Draw(IDecisions choose)
     {
         var kind = Weighted(choose, "kind", _all);
+        if (kind == SeedKind.Availability)
+            return AvailabilitySettings.Draw(choose);
         var choices = ChoicesOf(kind, choose);
         if (kind == SeedKind.Bottleneck)
             return (choices with { Kind = kind }).Draw(choose);
@@ -62,8 +64,6 @@ internal static class SeedKinds
         SeedKind.Members => Members(SeedChoices.General(choose)),
         SeedKind.Rivals => Rivals(SeedChoices.General(choose)),
         SeedKind.HeldReplies => HeldReplies(SeedChoices.General(choose)),
-        SeedKind.HangingDisk => HangingDisk(SeedChoices.General(choose)),
-        SeedKind.SlowLeader => SlowLeader(SeedChoices.General(choose)),
         SeedKind.Hours => Hours(TimeSpan.FromSeconds(Pick(choose, "election time-out", 9, 12, 18))),
         SeedKind.Refusals => Refusals(SeedChoices.General(choose), stepMs: Pick(choose, "step", 0.1, 1)),
         SeedKind.SlowConnects =>
@@ -191,38 +191,6 @@ internal static class SeedKinds
     /// <summary>These faults need an exact sequence of leaders.</summary>
     private static SeedChoices HeldReplies(SeedChoices general) =>
         general with { Nodes = [5], Faults = FaultChoices.Links with { Always = new() { HoldsReplies = true } } };
-
-    /// <summary>
-    /// One hang, and the time to check that the cluster goes on. The leader accepts only a few commands while its own
-    /// disk hangs.
-    /// </summary>
-    private static SeedChoices HangingDisk(SeedChoices general) => general with
-    {
-        Nodes = [3, 3, 5],
-        Duration = [34],
-        ThinkTime = [0.5],
-        Callers = [1],
-        UncommittedBytes = [1000],
-        Faults = FaultChoices.ReliableLinks with
-        {
-            DiskHangEvery = [4],
-            HasLearner = OneIn(2, true),
-            Always = new() { OnlyDisksHang = true },
-        },
-    };
-
-    /// <summary>One leader that applies nothing, and the time to check that it hands over.</summary>
-    private static SeedChoices SlowLeader(SeedChoices general) => general with
-    {
-        Nodes = [2, 3, 5],
-        Duration = [28],
-        ThinkTime = [0.5],
-        Faults = FaultChoices.ReliableLinks with
-        {
-            HasLearner = [false, true, true],
-            Always = new() { SlowLeaderAfter = general.ElectionTimeout * 8 },
-        },
-    };
 
     /// <summary>
     /// A long run in which little happens. Heartbeats and elections are slow, so that it has few events. This tests

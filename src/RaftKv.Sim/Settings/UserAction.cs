@@ -77,7 +77,7 @@ internal sealed record UserAction
     {
         { Operator: not null } => "An operator works in this run, and its checks allow no other faults.",
         { Operations.IsFaultFree: true } => "This run checks deadlines that hold only without faults.",
-        { ClusterFaults: { OnlyDisksHang: true } or { RefusesConnections: true } or { SlowLeaderAfter.Ticks: > 0 } } =>
+        { Availability: not null } or { ClusterFaults.RefusesConnections: true } =>
             "This run checks deadlines that hold only with its own faults.",
         _ => null,
     };

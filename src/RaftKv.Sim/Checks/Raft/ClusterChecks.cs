@@ -183,6 +183,9 @@ internal sealed class ClusterChecks
         Situations.Reach(Situation.SnapshotReceived);
     }
 
+    /// <inheritdoc cref="StateMachineSafety.StateAt"/>
+    public ReplicaState? StateAt(LogIndex index) => _stateMachines.StateAt(index);
+
     private void ObserveElected(NodeView node, Raft raft)
     {
         if (raft.Configuration.IsJoint)

@@ -11,6 +11,10 @@ internal sealed class StateMachineSafety(CommittedLog committed)
 {
     private readonly Dictionary<long, (NodeId Node, ReplicaState State)> _states = [];
 
+    /// <summary>The state after an entry; null if no server has had it.</summary>
+    public ReplicaState? StateAt(LogIndex index) =>
+        _states.TryGetValue(index.Value, out var known) ? known.State : (ReplicaState?)null;
+
     /// <summary>Checks a node that has applied an entry.</summary>
     public void Applied(NodeView node, in LogEntry entry, in ReplicaState state)
     {

@@ -91,6 +91,16 @@ internal sealed class ClassClient : RepeatingFaults
         });
     }
 
+    /// <summary>Repeats the test's first command and its last query, instead of <see cref="Start"/>.</summary>
+    public void CallSteadily(AvailabilityCheck check)
+    {
+        _host.Start();
+        _host.Post(async () => await check.RunAsync(
+            _host.Platform!.Time,
+            write: () => CallAsync(Draw(0)!, ReadOptions.Default, incident: null),
+            read: () => CallAsync(Draw(_tested.Calls.Count - 1)!, ReadOptions.Default, incident: null)));
+    }
+
     protected override void Strike()
     {
         if (!_cluster.DoClientsPause && TrySlowDown() && Draw(_tested.Calls.Count - 1) is { IsReadOnly: true } last)
@@ -199,7 +209,8 @@ internal sealed class ClassClient : RepeatingFaults
         Sending = _history.Sending,
     };
 
-    private async Task CallAsync(KvRequest request, ReadOptions reads, Incident? incident)
+    /// <returns>Whether the class has answered.</returns>
+    private async Task<bool> CallAsync(KvRequest request, ReadOptions reads, Incident? incident)
     {
         var call = _history.Begin(_number, request);
         _open.Add(call);
@@ -227,6 +238,7 @@ internal sealed class ClassClient : RepeatingFaults
         }
 
         _open.Remove(call);
+        return call.Result is not null;
     }
 
     private void Record(int step, string text) =>

@@ -56,6 +56,8 @@ internal sealed class ClassServers : RepeatingFaults
     /// <summary>The latest deployed code.</summary>
     public ReplicatedClass Code => _releases[_deployed].Release;
 
+    private List<Machine> Running => [.. _cluster.Machines.Where(one => one is { Server: not null, IsExiting: false })];
+
     private bool HasSlowJobs => _configuration.Kind is SeedKind.General or SeedKind.Snapshots && !IsStopped;
 
     /// <summary>Sometimes makes the next job of the sweep's own class slow, and says whether it has.</summary>
@@ -75,6 +77,13 @@ internal sealed class ClassServers : RepeatingFaults
         return true;
     }
 
+    /// <summary>Deploys the next release, if the version of the present one has begun.</summary>
+    public void DeployIfSettled()
+    {
+        if (Running.Exists(machine => ClassOn(machine) is { Commands: > 0 } on && on.Version == Code.Newest))
+            DeployNext();
+    }
+
     /// <summary>The checks have found the states equal and storable, so no server may say otherwise.</summary>
     public void RequireNoAlarm()
     {
@@ -89,11 +98,10 @@ internal sealed class ClassServers : RepeatingFaults
 
     protected override void Strike()
     {
-        var running = _cluster.Machines.Where(machine => machine is { Server: not null, IsExiting: false }).ToList();
-        if (running.FindAll(machine => ClassOn(machine).Object.Class != _releases[_deployed]) is [_, ..] old)
+        if (Running.FindAll(machine => ClassOn(machine).Object.Class != _releases[_deployed]) is [_, ..] old)
             NextOf(old).Exit("gets newer code", _configuration.ElectionTimeout / 4);
-        else if (running.Exists(machine => ClassOn(machine) is { Commands: > 0 } on && on.Version == Code.Newest))
-            DeployNext();
+        else
+            DeployIfSettled();
     }
 
     /// <summary>Only members delay a new version, so a server that waits to be added gets its code first.</summary>

@@ -1,4 +1,6 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -59,6 +61,18 @@ internal sealed class ClassWorkload : IWorkload
         _clocks.Start();
         _replays.Start();
         _clients.ForEach(client => client.Start());
+    }
+
+    /// <summary>One check and one reload for a version may delay a call.</summary>
+    public void StartSteadyClient(AvailabilityCheck check, Func<List<Machine>> healthyVoters)
+    {
+        var world = _run.World;
+        var pauses = new List<(KvServer Server, TimeSpan End)>();
+        Servers.Pauses.Began += (server, duration) => pauses.Add((server, world.Now + duration));
+        check.Excuse(
+            () => pauses.Exists(pause => world.Now < pause.End && pause.Server.Replica.Raft.Role == Role.Leader),
+            limit: 2 * (_configuration.Class?.VersionWork ?? TimeSpan.Zero));
+        AddClient(_configuration.Workload with { OperationTimeout = TimeSpan.Zero }).CallSteadily(check);
     }
 
     public void Stop()

@@ -14,6 +14,8 @@ namespace RaftKv.Sim.Clients;
 /// </summary>
 internal sealed class ClerkWorkload : IWorkload
 {
+    private const int SteadyClient = 80;
+
     private readonly ScenarioRun _run;
     private readonly SimWorld _world;
     private readonly SimCluster _cluster;
@@ -93,6 +95,15 @@ internal sealed class ClerkWorkload : IWorkload
         _clients.ForEach(client => client.Start());
         _exchanges?.Start();
         Inspect();
+    }
+
+    public void StartSteadyClient(AvailabilityCheck check, Func<List<Machine>> healthyVoters)
+    {
+        var plain = new PlainOperations(_cluster, _configuration);
+        AddGuest("steady", SteadyClient, GroupId.First).Run(job => check.RunAsync(
+            job.Client.Platform.Time,
+            write: () => IsServedAsync(plain.PutAsync(job)),
+            read: () => IsServedAsync(plain.ReadAsync(job, ReadOptions.Default))));
     }
 
     public void Stop()
@@ -199,6 +210,19 @@ internal sealed class ClerkWorkload : IWorkload
         UnknownOperations = Calls.Sum(calls => calls.UnknownOutcomes),
         Contradiction = _histories.Find(history => history.Contradiction.Count > 0)?.Contradiction ?? [],
     };
+
+    private static async Task<bool> IsServedAsync(Task call)
+    {
+        try
+        {
+            await call;
+            return true;
+        }
+        catch (ClerkOutcomeUnknownException)
+        {
+            return false;
+        }
+    }
 
     /// <returns>False if the write must be repeated.</returns>
     private static async Task<bool> TryWriteAsync(Job job)

@@ -49,7 +49,9 @@ internal sealed class OperationMix
         if (store.IsSharded)
             group.CommandApplied += _shards.Applied;
 
-        var moves = store.IsSharded && configuration.Operator is null ? 3 : 0;
+        // A move could leave a shard on faulty servers only.
+        var mayMove = configuration is { Operator: null, Availability: not { FaultyVoters: > 0 } };
+        var moves = store.IsSharded && mayMove ? 3 : 0;
         // Only a member may send this, and a network without certificates takes a client for one.
         var hasCertificates = store.Users is not null || configuration.Operator is { UsesEtcdFlags: true };
         var etcd = !store.IsSharded && configuration.Operator is not null && !hasCertificates ? 8 : 0;

@@ -52,6 +52,9 @@ internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration conf
         return ReadAsync(job, options with { Servers = job.Client.Servers });
     }
 
+    public Task<KvResult> ReadAsync(Job job, ReadOptions options) =>
+        KeyOperations.ReadAsync(job, KvRequest.Get(Key(job)), options);
+
     public Task ScanAsync(Job job)
     {
         var range = new KvScan { Prefix = "k", From = Key(job), Limit = job.Draw.Below(4) };
@@ -85,9 +88,6 @@ internal sealed class PlainOperations(SimCluster cluster, SeedConfiguration conf
         Encoding.UTF8.GetBytes(job.Draw.UniqueText().PadRight(width));
 
     private KvKey Key(Job job) => $"k{job.Draw.Below(_settings.Keys)}";
-
-    private Task<KvResult> ReadAsync(Job job, ReadOptions options) =>
-        KeyOperations.ReadAsync(job, KvRequest.Get(Key(job)), options);
 
     private async Task ReadStaleAsync(Job job)
     {

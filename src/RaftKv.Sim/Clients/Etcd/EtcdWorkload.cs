@@ -49,7 +49,8 @@ internal sealed class EtcdWorkload : IWorkload
                 lane => _notes.Begin(Activity.Caller, () => CallAsync(client, lane)))));
         }
 
-        if (configuration.ClusterFaults is { AimsAtPairs: true } or { AbsenceEvery.Ticks: > 0 })
+        if (configuration.ClusterFaults is { AimsAtPairs: true } or { AbsenceEvery.Ticks: > 0 }
+            || configuration.Availability is not null)
             _hosts.Add(AddClient("admin", client => _interrupter = client));
         _hosts.Add(AddClient("witness", client => _witness.Follow(client, () => IsDone)));
         _hosts.Add(AddClient("closer", async client =>
@@ -75,6 +76,13 @@ internal sealed class EtcdWorkload : IWorkload
     public bool CanChangePermissions => CanCompact && _notes.Logins.Count > 0;
 
     public void Start() => _hosts.ForEach(host => host.Start());
+
+    public void StartSteadyClient(Checks.AvailabilityCheck check, Func<List<Machine>> healthyVoters)
+    {
+        var host = AddClient("steady", client =>
+            _notes.Begin(Activity.Caller, () => new SteadyClient(client, healthyVoters).RunAsync(check)));
+        host.Start();
+    }
 
     /// <inheritdoc cref="SpaceLog.Observe"/>
     public void Observe(KvStateMachine store) => _notes.Space.Observe(store);

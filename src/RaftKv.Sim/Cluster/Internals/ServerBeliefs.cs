@@ -30,6 +30,8 @@ internal sealed class ServerBeliefs
         _committedAtStart = cluster.Checks.LastCommitted;
         server.StateMachine.Applied += (index, _, _) => Check(index);
         server.Replica.State.Entered += CheckDroppedState;
+        if (_crashPoints is not null && cluster.Groups.FirstOrDefault(one => one.Has(server)) is { } group)
+            group.WatchOf(server).TurnChecked += new RestartCheck(world, machine, server, group.Checks).TurnEnded;
     }
 
     /// <summary>Checks the first group's servers from now on. A seed that inspects checks all groups.</summary>

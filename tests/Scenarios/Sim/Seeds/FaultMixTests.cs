@@ -27,7 +27,9 @@ public sealed class FaultMixTests
             each => each.ClusterFaults.DiskLossAfter > default(TimeSpan),
             each => each.ClusterFaults.DamagesLog,
             each => each.Faults.DiskHangEvery > default(TimeSpan),
-            each => each.ClusterFaults.OnlyDisksHang,
+            each => each is { Availability.FaultyVoters: > 0, Etcd: not null },
+            each => each is { Availability.FaultyVoters: > 0, Shards: > 0 },
+            each => each is { Availability.HasSpareVoter: true, Class.VersionWork.Ticks: > 0 },
             each => each.ClusterFaults.TransferEvery > default(TimeSpan),
             each => each.ClusterFaults.MembershipEvery > default(TimeSpan),
             each => each.Workload.ReadProbeEvery > default(TimeSpan),
@@ -52,7 +54,7 @@ public sealed class FaultMixTests
             each => each.ClusterFaults.PoorLinkEvery > default(TimeSpan),
             each => each.ClusterFaults.FarLatency > default(TimeSpan),
             each => each is { MisplacesWrites: true, ClusterFaults.DamagesLog: true },
-            each => each.ClusterFaults is { SlowLeaderAfter.Ticks: > 0, HasLearner: true },
+            each => each is { Availability.FaultyVoters: > 0, ClusterFaults.HasLearner: true },
             each => each is { Operations.HasCrowdedClerks: true, Faults.IsCalm: false },
             each => each is { Etcd.ProbesBarrier: true, Workload.ReadProbeEvery.Ticks: > 0 },
             each => each.Operator is { IsUntidy: true },
@@ -113,42 +115,6 @@ public sealed class FaultMixTests
         Assert.Equal((SeedVerdict.Passed, null), (result.Verdict, result.Violation));
         return result;
     }
-
-    [Fact]
-    public void The_cluster_makes_progress_while_a_disk_hangs() => AssertGoesOn(drawn => drawn);
-
-    [Fact]
-    public void A_hanging_disk_is_no_violation_while_clients_only_read() =>
-        AssertGoesOn(drawn => drawn with
-        {
-            Workload = drawn.Workload with { Mix = new WorkloadMix { Gets = 100, Appends = 0 } },
-        });
-
-    [Fact]
-    public void The_cluster_makes_progress_with_short_time_outs_and_a_hanging_disk() =>
-        AssertGoesOn(drawn => drawn with
-        {
-            Faults = drawn.Faults with { TimeScale = TimeSpan.FromMilliseconds(150) },
-            Raft = drawn.Raft with { HeartbeatInterval = TimeSpan.FromMilliseconds(50) },
-        });
-
-    [Fact]
-    public void The_cluster_makes_progress_with_slow_followers_and_a_hanging_disk() =>
-        AssertGoesOn(drawn => drawn with
-        {
-            Raft = drawn.Raft with
-            {
-                MaxAppendBytes = 1,
-                MaxInflightAppends = 1,
-                HeartbeatInterval = TimeSpan.FromMilliseconds(50),
-            },
-            Faults = drawn.Faults with
-            {
-                Latency = TimeSpan.FromMilliseconds(10),
-                FlushLatency = TimeSpan.FromMilliseconds(10),
-                TimeScale = TimeSpan.FromMilliseconds(150),
-            },
-        });
 
     [Theory]
     [InlineData(1)]
@@ -236,15 +202,4 @@ public sealed class FaultMixTests
         Clusters.Draw(SeedKind.Rivals, choose) with { ClusterFaults = new() { RivalPercent = 75 } };
 
     private static SeedConfiguration HeldReplies(IDecisions choose) => Clusters.Draw(SeedKind.HeldReplies, choose);
-
-    private static void AssertGoesOn(Func<SeedConfiguration, SeedConfiguration> change)
-    {
-        for (var seed = 1UL; seed <= 20; seed++)
-        {
-            var result = Simulation.Run(Schedule.Of(
-                seed, choose => change(Clusters.Draw(SeedKind.HangingDisk, choose) with { Nodes = 3 })));
-
-            Assert.True(result.Verdict == SeedVerdict.Passed, $"seed {seed}: {result.Violation}");
-        }
-    }
 }
