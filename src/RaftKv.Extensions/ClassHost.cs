@@ -151,6 +151,7 @@ internal sealed partial class ClassHost(
         {
             RunOnWorker = _threads.RunAsync,
             KeepsShadow = options.KeepShadow,
+            Heap = new ProcessHeap(),
             AcceptsReplay = options.Start == ClassStart.AcceptReplay,
         };
         var served = server with { KeyValue = server.KeyValue with { ClassServing = serving } };

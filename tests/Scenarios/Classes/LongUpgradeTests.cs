@@ -11,7 +11,7 @@ namespace RaftKv.Scenarios.Classes;
 /// <summary>The work for a new version of a large class outlasts the election timeout.</summary>
 public sealed class LongUpgradeTests
 {
-    private const string Check = "for the check for version 2";
+    private const string Check = "the check for version 2";
 
     private static readonly TimeSpan _timeout = LabCluster.ElectionTimeout;
 

@@ -81,7 +81,7 @@ public sealed class RemovedMemberTests
             var leader = lab.Cluster.Leader;
             Assert.Contains("the field _plan holds Plan.Team", leader.Class!.Leader.Obstacle, StringComparison.Ordinal);
             List<string> pauses = [];
-            leader.StateMachine.State.Class.Object.Worker.Pausing += pauses.Add;
+            leader.StateMachine.State.Class.Object.Worker.Pausing += cause => pauses.Add(cause.Text);
             for (var round = 0; round < 3; round++)
             {
                 await wallet.CallAsync(w => w.Choose(Retiring.Plan.Team));

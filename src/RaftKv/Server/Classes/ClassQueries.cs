@@ -184,7 +184,9 @@ internal sealed class ClassQueries(
         var state = State;
         var input = new CallInput(state.Commands);
         var revision = machine.Revision;
-        state.Object.Worker.Add(() => RunOnWorker(batch, state, input), outcomes =>
+        state.Object.Worker.Add(() => RunOnWorker(batch, state, input), OnDone, PauseCause.Queries);
+
+        void OnDone(List<CallOutcome> outcomes)
         {
             _hasBatch = false;
             foreach (var run in batch.Skip(outcomes.Count))
@@ -197,7 +199,7 @@ internal sealed class ClassQueries(
                 var isStale = run.Command.Consistency == ReadConsistency.Stale;
                 End(run, new KvReply(outcome.Result with { Revision = revision, IsStale = isStale }));
             }
-        });
+        }
     }
 
     /// <summary>Takes the next queries. Those of a congested client wait, and unwanted ones are dropped.</summary>

@@ -40,8 +40,9 @@ internal sealed class ClassServer : IDisposable
         _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
         Clocks = new ClockMonitor(members, _time, replica.Raft.Options.ElectionTimeout, log);
         Health = new ClassHealth(options, replica, machine, memory, members, _time, log);
+        Pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
         Leader = new ClassLeader(
-            options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, platform, log);
+            options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, Pauses, platform, log);
         State.ReplayEnd = replica.Raft.LastIndex;
         if (_class.Newest.Number > State.Version.Number)
             State.Logged = ReadResults(replica.Raft);
@@ -49,9 +50,8 @@ internal sealed class ClassServer : IDisposable
         var worker = State.Object.Worker;
         worker.RunOnWorker = serving.RunOnWorker;
         worker.Failed += replica.Fail;
-        var pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
-        worker.Pausing += pauses.OnPausing;
-        worker.Idle += pauses.OnIdle;
+        worker.Pausing += Pauses.OnPausing;
+        worker.Idle += Pauses.EndIfOver;
         worker.Idle += OnIdle;
         worker.Changed += OnChanged;
         machine.Applied += OnApplied;
@@ -62,6 +62,8 @@ internal sealed class ClassServer : IDisposable
     public ClassHealth Health { get; }
 
     public ClockMonitor Clocks { get; }
+
+    public PauseLog Pauses { get; }
 
     public ClassWaiters Waiters => _queries.Waiters;
 

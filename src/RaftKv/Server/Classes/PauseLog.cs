@@ -3,33 +3,55 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Server;
 
-/// <summary>Logs each long pause in which the commands of a class wait for its <see cref="ClassWorker"/>.</summary>
+/// <summary>
+/// Times the pauses of a class, and logs the long ones. A pause lasts while the <see cref="ClassWorker"/> is busy, or
+/// while the <see cref="ClassLeader"/> holds calls.
+/// </summary>
 internal sealed partial class PauseLog(KvStateMachine machine, bool keepsShadow, TimeProvider time, ILogger log)
 {
     private static readonly TimeSpan _longPause = TimeSpan.FromSeconds(1);
 
-    private readonly List<string> _causes = [];
+    private readonly List<PauseCause> _causes = [];
     private long _beganAt;
+    private bool _holdsCalls;
 
     private string Advice =>
-        !keepsShadow && _causes.Exists(cause => cause is ClassObject.SnapshotCause or ClassObject.SurveyCause)
+        !keepsShadow && _causes.Exists(cause => cause.Kind is PauseKind.Snapshot or PauseKind.Comparison)
             ? ". With the setting KeepShadow and twice the memory, snapshots and comparisons pause no call"
             : "";
 
-    public void OnPausing(string cause)
+    public void OnPausing(PauseCause cause)
     {
         if (_causes.Count == 0)
             _beganAt = time.GetTimestamp();
-        if (cause.Length > 0 && !_causes.Contains(cause))
+        if (!_causes.Contains(cause))
             _causes.Add(cause);
     }
 
-    public void OnIdle()
+    public void OnHolding(PauseCause cause)
     {
-        var pause = time.GetElapsedTime(_beganAt);
+        _holdsCalls = true;
+        OnPausing(cause);
+    }
+
+    public void OnAdmitting()
+    {
+        _holdsCalls = false;
+        EndIfOver();
+    }
+
+    public void EndIfOver()
+    {
         var state = machine.State.Class;
-        if (_causes.Count > 0 && pause > _longPause)
-            LogPause(log, state.Name, pause.TotalSeconds, string.Join(" and ", _causes), state.Bytes / 1e6, Advice);
+        if (_causes.Count == 0 || _holdsCalls || state.Object.Worker.IsBusy)
+            return;
+        var pause = time.GetElapsedTime(_beganAt);
+        if (pause > _longPause)
+        {
+            var causes = string.Join(" and ", _causes.Select(cause => cause.Text));
+            LogPause(log, state.Name, pause.TotalSeconds, causes, state.Bytes / 1e6, Advice);
+        }
+
         _causes.Clear();
     }
 
