@@ -27,7 +27,7 @@ internal sealed class LoggedResults
 
     public ulong? Take(long command) => _byCommand.Remove(command, out var hash) ? hash : null;
 
-    private static ClassStamp? StampOf(in LogEntry entry)
+    public static ClassStamp? StampOf(in LogEntry entry)
     {
         try
         {

@@ -44,6 +44,7 @@ internal sealed class ClassServer : IDisposable
         Leader = new ClassLeader(
             options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, Pauses, platform, log);
         State.ReplayEnd = replica.Raft.LastIndex;
+        State.Comparison.LastLoggedSurvey = FindLastHashedSurvey(replica.Raft);
         if (_class.Newest.Number > State.Version.Number)
             State.Logged = ReadResults(replica.Raft);
         ForgetReplayedResults();
@@ -78,11 +79,12 @@ internal sealed class ClassServer : IDisposable
     public LogIndex LastObsolete => _obsolete.Last;
 
     /// <summary>
-    /// Whether snapshots should wait. If the state differs from a leader's, the right code can still repair it with
+    /// Whether snapshots should wait. If the state may differ from a leader's, the right code can still repair it with
     /// the log. A snapshot without a version must not have fields that other members do not know. And a server that
     /// stops because its code is too new must be able to go back.
     /// </summary>
-    public bool KeepsLog => State.Comparison.Difference is not null || IsAheadOfUnversionedState || _skipped.MayStop;
+    public bool KeepsLog => State.Comparison is { Difference: not null } or { HasSkipped: true }
+        || IsAheadOfUnversionedState || _skipped.MayStop;
 
     /// <summary>
     /// Whether this code may have more fields than a state without a version. Version 1 adds none. A member with later
@@ -151,6 +153,17 @@ internal sealed class ClassServer : IDisposable
         for (var index = raft.Snapshot.Index.Next; index <= raft.LastIndex; index = index.Next)
             results.Add(raft.Log[index]);
         return results;
+    }
+
+    private static LogIndex FindLastHashedSurvey(Raft raft)
+    {
+        for (var index = raft.LastIndex; index > raft.Snapshot.Index; index = index.Previous)
+        {
+            if (LoggedResults.StampOf(raft.Log[index]) is { Fields.Count: > 0 } stamp)
+                return new LogIndex(stamp.SurveyIndex);
+        }
+
+        return LogIndex.Zero;
     }
 
     private void ForgetReplayedResults()
