@@ -49,8 +49,8 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
             replicated.RequireKnown(rules.Number);
         using var context = new CallContext(rules.Number) { Instance = this, Request = request, Input = input };
         return request.Key == LeaderCalls.Timers.Key
-            ? RunTimers(input.TimeMs)
-            : replicated.MethodOf(request).Run(value, request, rules);
+            ? RunTimers(input.TimeMs, replicated.MetricsOf(input))
+            : replicated.MethodOf(request).Run(value, request, rules, replicated.MetricsOf(input));
     }
 
     public byte[] Save() => rules.Number > 0 ? timers.PutBefore(Serialize()) : Serialize();
@@ -179,7 +179,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
     }
 
     /// <summary>Runs due timers until one throws. The result is a hash of their numbers and results.</summary>
-    private CallOutcome RunTimers(long timeMs)
+    private CallOutcome RunTimers(long timeMs, MethodMetrics? metrics)
     {
         var all = default(CallOutcome);
         var hash = 0UL;
@@ -188,7 +188,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         {
             var timer = timers.Next;
             timers.Remove(timer.Number);
-            var (ended, run) = _timerCalls.Run(value, timer);
+            var (ended, run) = _timerCalls.Run(value, timer, metrics);
             endedTimers.Add(ended);
             if (run is not { } outcome)
                 continue;

@@ -166,7 +166,16 @@ internal sealed class ClassMethod
 
     /// <summary>Runs the method on a server. It reads the arguments, unless the caller has done so.</summary>
     /// <exception cref="InvalidOperationException">A command has thrown an exception that is no answer.</exception>
-    public CallOutcome Run(object instance, KvRequest request, ClassRules rules, object?[]? arguments = null)
+    public CallOutcome Run(
+        object instance, KvRequest request, ClassRules rules, MethodMetrics? metrics, object?[]? arguments = null)
+    {
+        var beganAt = metrics?.GetTimestamp() ?? 0;
+        var outcome = Invoke(instance, request, rules, arguments);
+        metrics?.Record(Info.Name, beganAt, outcome);
+        return outcome;
+    }
+
+    private CallOutcome Invoke(object instance, KvRequest request, ClassRules rules, object?[]? arguments)
     {
         long allocatedBefore = 0;
         try

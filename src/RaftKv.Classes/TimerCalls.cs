@@ -15,7 +15,7 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
     /// <summary>Runs a timer that is due, or drops it.</summary>
     /// <returns>The outcome is <see langword="null"/> if the timer is dropped.</returns>
     /// <exception cref="InvalidOperationException">The server must stop.</exception>
-    public (EndedTimer Ended, CallOutcome? Outcome) Run(object instance, PendingTimer timer)
+    public (EndedTimer Ended, CallOutcome? Outcome) Run(object instance, PendingTimer timer, MethodMetrics? metrics)
     {
         if (MethodOf(timer) is not { } method)
             return Dropped($"version {rules.Number} has no such method");
@@ -37,7 +37,7 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
         var remark = method.UnexpectedNullIn(arguments) is { } name
             ? $"has run, although its argument {name} is null"
             : null;
-        var outcome = method.Run(instance, timer.Call, rules, arguments);
+        var outcome = method.Run(instance, timer.Call, rules, metrics, arguments);
         if (outcome is { Failure: null, Result: { Succeeded: false, Value: var message } })
             remark = $"has refused its call: {new KvKey(message.GetValueOrDefault().Span).Quoted(LongestRefusal)}";
         return (new EndedTimer(timer, HasRun: true, remark), outcome);

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Logging;
 using RaftKv.KeyValue;
 
@@ -14,6 +15,11 @@ internal sealed partial class PauseLog(KvStateMachine machine, bool keepsShadow,
     private readonly List<PauseCause> _causes = [];
     private long _beganAt;
     private bool _holdsCalls;
+
+    /// <summary>Records each pause; <see langword="null"/>: nobody wants to know.</summary>
+    public Histogram<double>? Seconds { get; set; }
+
+    private string Label => LabelNames<PauseKind>.All[_causes.Max(cause => (int)cause.Kind)].Label;
 
     private string Advice =>
         !keepsShadow && _causes.Exists(cause => cause.Kind is PauseKind.Snapshot or PauseKind.Comparison)
@@ -46,6 +52,7 @@ internal sealed partial class PauseLog(KvStateMachine machine, bool keepsShadow,
         if (_causes.Count == 0 || _holdsCalls || state.Object.Worker.IsBusy)
             return;
         var pause = time.GetElapsedTime(_beganAt);
+        Seconds?.Record(pause.TotalSeconds, new KeyValuePair<string, object?>("cause", Label));
         if (pause > _longPause)
         {
             var causes = string.Join(" and ", _causes.Select(cause => cause.Text));

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
 
@@ -47,6 +48,8 @@ public sealed class KvServerMeter : IDisposable
         AddLog();
         AddClients();
         AddMemory();
+        if (server.StateMachine.State.Class.Code is { } code)
+            AddMethods(code);
         if (server.Class is { } hosted)
             AddClass(hosted);
     }
@@ -170,6 +173,16 @@ public sealed class KvServerMeter : IDisposable
             () => _server.Capacity.Bytes, "By");
     }
 
+    private void AddMethods(IHostedClass code)
+    {
+        var calls = Meter.CreateCounter<long>(
+            "raftkv_class_calls_total", null, "Methods of the class that this server has run, by method and result.");
+        var seconds = Meter.CreateHistogram(
+            "raftkv_class_call_duration_seconds", "s", "Time that a method of the class has run on this server.", null,
+            new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds });
+        code.ReportTo(new MethodMetrics(calls, seconds, _server.Node.Time));
+    }
+
     private void AddClass(ClassServer hosted)
     {
         var store = _server.StateMachine;
@@ -179,6 +192,12 @@ public sealed class KvServerMeter : IDisposable
         Gauge(
             "raftkv_class_clock_lag_seconds", "On the leader, how far a clock may hold back the timers of the class.",
             () => hosted.Clocks.LagMs / 1000.0, "s");
+        Gauge(
+            "raftkv_class_has_shadow", "Whether the class has a shadow on this server.",
+            () => store.State.Class.Object.Shadow is null ? 0 : 1);
+        hosted.Pauses.Seconds = Meter.CreateHistogram(
+            "raftkv_class_pause_duration_seconds", "s", "Time in which the commands of the class wait, by cause.", null,
+            new InstrumentAdvice<double> { HistogramBucketBoundaries = [.. _seconds, 16.384, 32.768, 65.536] });
     }
 
     private void AddMemory()
