@@ -40,18 +40,19 @@ internal sealed class ClassServer : IDisposable
         _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
         Clocks = new ClockMonitor(members, _time, replica.Raft.Options.ElectionTimeout, log);
         Health = new ClassHealth(options, replica, machine, memory, members, _time, log);
+        Pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
         Leader = new ClassLeader(
-            options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, platform, log);
+            options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, Pauses, platform, log);
         State.ReplayEnd = replica.Raft.LastIndex;
+        State.Comparison.LastLoggedSurvey = FindLastHashedSurvey(replica.Raft);
         if (_class.Newest.Number > State.Version.Number)
             State.Logged = ReadResults(replica.Raft);
         ForgetReplayedResults();
         var worker = State.Object.Worker;
         worker.RunOnWorker = serving.RunOnWorker;
         worker.Failed += replica.Fail;
-        var pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
-        worker.Pausing += pauses.OnPausing;
-        worker.Idle += pauses.OnIdle;
+        worker.Pausing += Pauses.OnPausing;
+        worker.Idle += Pauses.EndIfOver;
         worker.Idle += OnIdle;
         worker.Changed += OnChanged;
         machine.Applied += OnApplied;
@@ -62,6 +63,8 @@ internal sealed class ClassServer : IDisposable
     public ClassHealth Health { get; }
 
     public ClockMonitor Clocks { get; }
+
+    public PauseLog Pauses { get; }
 
     public ClassWaiters Waiters => _queries.Waiters;
 
@@ -76,11 +79,12 @@ internal sealed class ClassServer : IDisposable
     public LogIndex LastObsolete => _obsolete.Last;
 
     /// <summary>
-    /// Whether snapshots should wait. If the state differs from a leader's, the right code can still repair it with
+    /// Whether snapshots should wait. If the state may differ from a leader's, the right code can still repair it with
     /// the log. A snapshot without a version must not have fields that other members do not know. And a server that
     /// stops because its code is too new must be able to go back.
     /// </summary>
-    public bool KeepsLog => State.Comparison.Difference is not null || IsAheadOfUnversionedState || _skipped.MayStop;
+    public bool KeepsLog => State.Comparison is { Difference: not null } or { HasSkipped: true }
+        || IsAheadOfUnversionedState || _skipped.MayStop;
 
     /// <summary>
     /// Whether this code may have more fields than a state without a version. Version 1 adds none. A member with later
@@ -149,6 +153,17 @@ internal sealed class ClassServer : IDisposable
         for (var index = raft.Snapshot.Index.Next; index <= raft.LastIndex; index = index.Next)
             results.Add(raft.Log[index]);
         return results;
+    }
+
+    private static LogIndex FindLastHashedSurvey(Raft raft)
+    {
+        for (var index = raft.LastIndex; index > raft.Snapshot.Index; index = index.Previous)
+        {
+            if (LoggedResults.StampOf(raft.Log[index]) is { Fields.Count: > 0 } stamp)
+                return new LogIndex(stamp.SurveyIndex);
+        }
+
+        return LogIndex.Zero;
     }
 
     private void ForgetReplayedResults()
