@@ -27,13 +27,14 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
 
     public async Task<byte[]?> GetAsync(string key, CancellationToken token = default)
     {
-        if (await FindAsync(key, token) is not { Value.Length: >= HeaderBytes } entry)
+        var found = await ExecuteAsync(KvRequest.Scan(KvScan.Of(KeyOf(key))), token).OnLoopOrPool();
+        if (EntryOf(found) is not { Value.Length: >= HeaderBytes } entry)
             return null;
         var end = BinaryPrimitives.ReadInt64LittleEndian(entry.Value.Span);
         if (end != 0 && end <= clock.GetUtcNow().ToUnixTimeMilliseconds())
             return null;
         if (end != 0 && long.IsOddInteger(entry.Lease))
-            await ExecuteAsync(KvRequest.RenewLease(entry.Lease), token);
+            await WaitAsync(WriteAsync(KvRequest.RenewLease(entry.Lease), token), token).OnLoopOrPool();
         return entry.Value[HeaderBytes..].ToArray();
     }
 
@@ -51,42 +52,18 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
             throw new ArgumentOutOfRangeException(
                 nameof(options), options.AbsoluteExpiration, "The entry has expired already.");
 
-        var replaced = await FindAsync(key, token);
         var stored = new byte[HeaderBytes + value.Length];
         value.CopyTo(stored, HeaderBytes);
         var life = new[] { absolute, sliding }.Min();
         var end = life is null ? 0 : (now + absolute)?.ToUnixTimeMilliseconds() ?? long.MaxValue;
         BinaryPrimitives.WriteInt64LittleEndian(stored, end);
-        try
-        {
-            var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
-            var lease = life is { } time ? (await ExecuteAsync(Clerk.GrantRequest(time, id), token)).Leases![0].Id : 0;
-            await PutAsync(KvRequest.Put(KeyOf(key), stored) with { Lease = lease }, token);
-        }
-        catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.LeaseNotFound)
-        {
-            // The new value has expired before it arrived. The old one must not outlive it.
-            await RemoveAsync(key, token);
-            return;
-        }
-        catch (KvRejectedException)
-        {
-            // The value is too large, or the store is full. Readers must not get the old one instead.
-            await CleanUpAsync(RemoveAsync(key, token));
-            throw;
-        }
-
-        if (replaced is { Lease: not 0 })
-            await ExecuteAsync(KvRequest.RevokeLease(replaced.Value.Lease), token);
+        var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
+        var grant = life is { } time ? Clerk.GrantRequest(time, id) : null;
+        await WaitAsync(ReplaceAsync(KvRequest.Put(KeyOf(key), stored), grant, token), token).OnLoopOrPool();
     }
 
-    public async Task RemoveAsync(string key, CancellationToken token = default)
-    {
-        if (await FindAsync(key, token) is { Lease: not 0 } entry)
-            await ExecuteAsync(KvRequest.RevokeLease(entry.Lease), token);
-        else
-            await ExecuteAsync(KvRequest.Delete(KeyOf(key)), token);
-    }
+    public async Task RemoveAsync(string key, CancellationToken token = default) =>
+        await WaitAsync(DeleteAsync(KeyOf(key), token), token).OnLoopOrPool();
 
     public byte[]? Get(string key) => clerk.Block(() => GetAsync(key));
 
@@ -99,30 +76,103 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
 
     private static TimeSpan? Finite(TimeSpan? life) => life > _longestLife ? null : life;
 
-    /// <summary>Waits for a step after a failure. The caller must get that first failure.</summary>
-    private static async Task CleanUpAsync(Task step) =>
-        await step.ConfigureAwait(
-            ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext);
+    private static KvItem? EntryOf(KvResult scan) => scan.Page!.Items is [var entry] ? entry : null;
 
-    /// <summary>Writes an entry. If that certainly fails, its lease must not stay until the entry would end.</summary>
-    private async Task PutAsync(KvRequest put, CancellationToken token)
+    /// <summary>
+    /// Lets a caller stop waiting for writes. A write that was sent is not canceled, because only its result tells
+    /// which lease is left over.
+    /// </summary>
+    private static Task WaitAsync(Task writes, CancellationToken token)
+    {
+        _ = IgnoreFailureAsync(writes);
+        return writes.WaitAsync(token);
+    }
+
+    private static async Task IgnoreFailureAsync(Task step)
     {
         try
         {
-            await ExecuteAsync(put, token);
+            await step.OnLoopOrPool();
+        }
+        catch (Exception)
+        {
+            // The caller gets the first failure, or has stopped waiting.
+        }
+    }
+
+    private async Task ReplaceAsync(KvRequest put, KvRequest? grant, CancellationToken token)
+    {
+        var found = await FindAsync(put.Key, token).OnLoopOrPool();
+        KvResult written;
+        try
+        {
+            var lease = grant is null ? 0 : (await WriteAsync(grant, token).OnLoopOrPool()).Leases![0].Id;
+            written = await PutAsync(put with { Lease = lease }, token).OnLoopOrPool();
+        }
+        catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.LeaseNotFound)
+        {
+            // The new value has expired before it arrived. The old one must not outlive it.
+            await DeleteAsync(put.Key, token).OnLoopOrPool();
+            return;
+        }
+        catch (KvRejectedException)
+        {
+            // The value is too large, or the store is full. Readers must not get the old one instead.
+            await IgnoreFailureAsync(DeleteAsync(put.Key, token)).OnLoopOrPool();
+            throw;
+        }
+
+        await RevokeReplacedAsync(put.Key, found, written).OnLoopOrPool();
+    }
+
+    private async Task DeleteAsync(KvKey key, CancellationToken token)
+    {
+        var found = await FindAsync(key, token).OnLoopOrPool();
+        if (EntryOf(found) is { Lease: not 0 } entry)
+            await WriteAsync(KvRequest.RevokeLease(entry.Lease), token).OnLoopOrPool();
+        else if (await WriteAsync(KvRequest.Delete(key), token).OnLoopOrPool() is { Succeeded: true } deleted)
+            await RevokeReplacedAsync(key, found, deleted).OnLoopOrPool();
+    }
+
+    /// <summary>Writes an entry. If that certainly fails, its lease must not stay until the entry would end.</summary>
+    private async Task<KvResult> PutAsync(KvRequest put, CancellationToken token)
+    {
+        try
+        {
+            return await WriteAsync(put, token).OnLoopOrPool();
         }
         catch (Exception failure) when (put.Lease != 0 && failure is not ClerkOutcomeUnknownException)
         {
-            var revoking = CleanUpAsync(RevokeAsync(put.Lease));
-            // A caller that has cancelled, or whose store is down, must not wait any longer.
+            var revoking = IgnoreFailureAsync(RevokeAsync(put.Lease));
+            // A caller whose store is down must not wait any longer.
             if (failure is KvRejectedException)
-                await revoking;
+                await revoking.OnLoopOrPool();
             throw;
         }
     }
 
-    private async Task RevokeAsync(long lease) =>
-        await ExecuteAsync(KvRequest.RevokeLease(lease), CancellationToken.None);
+    /// <summary>
+    /// Revokes the lease of the entry that a write has replaced. If other writes came between the read and the write,
+    /// the history has that entry. The write could return it, too, but a session remembers only a few large results.
+    /// </summary>
+    private async Task RevokeReplacedAsync(KvKey key, KvResult found, KvResult written)
+    {
+        var before = KvScan.Of(key) with { Revision = written.Revision - 1 };
+        try
+        {
+            if (found.Revision != before.Revision)
+                found = await ReadAsync(before, CancellationToken.None).OnLoopOrPool();
+        }
+        catch (KvRejectedException)
+        {
+            // The history is compacted already. The entry that the read has found is gone in any case.
+        }
+
+        if (EntryOf(found) is { Lease: not 0 } replaced)
+            await RevokeAsync(replaced.Lease).OnLoopOrPool();
+    }
+
+    private Task<KvResult> RevokeAsync(long lease) => WriteAsync(KvRequest.RevokeLease(lease), CancellationToken.None);
 
     private KvKey KeyOf(string key)
     {
@@ -135,11 +185,22 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         return new KvKey([.. start.Bytes.Span, 0xFF, .. SHA256.HashData(whole.Bytes.Span)]);
     }
 
-    private async Task<KvItem?> FindAsync(string key, CancellationToken token) =>
-        (await ExecuteAsync(KvRequest.Scan(KvScan.Of(KeyOf(key))), token)).Page!.Items is [var entry] ? entry : null;
+    private ValueTask<KvResult> FindAsync(KvKey key, CancellationToken token) => ReadAsync(KvScan.Of(key), token);
+
+    /// <summary>Reads for a write. A stale read would miss the newest lease.</summary>
+    private ValueTask<KvResult> ReadAsync(KvScan range, CancellationToken token) =>
+        ExecuteAsync(KvRequest.Scan(range), token, ReadOptions.Default);
+
+    /// <summary>Sends a write unless the caller has canceled, and then waits for its result in any case.</summary>
+    private async Task<KvResult> WriteAsync(KvRequest write, CancellationToken token)
+    {
+        token.ThrowIfCancellationRequested();
+        return await ExecuteAsync(write, CancellationToken.None).OnLoopOrPool();
+    }
 
     /// <summary>A caller can compute a value again, so it must not wait long for a store that is down.</summary>
-    private ValueTask<KvResult> ExecuteAsync(KvRequest request, CancellationToken token) => clerk is Clerk real
-        ? real.ExecuteWithinAsync(request, real.ShortTimeout, token)
-        : clerk.ExecuteAsync(request, token);
+    private ValueTask<KvResult> ExecuteAsync(KvRequest request, CancellationToken token, ReadOptions? reads = null) =>
+        clerk is Clerk real
+            ? real.ExecuteWithinAsync(request, real.ShortTimeout, token, reads)
+            : clerk.ExecuteAsync(request, token);
 }

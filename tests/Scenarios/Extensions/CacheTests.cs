@@ -14,6 +14,7 @@ namespace RaftKv.Scenarios.Extensions;
 public sealed class CacheTests
 {
     private static readonly byte[] _value = [1, 2, 3];
+    private static readonly DistributedCacheEntryOptions _lasting = new() { SlidingExpiration = TimeSpan.FromDays(9) };
 
     [Fact]
     public void An_entry_is_found_until_it_is_removed() => Run(async (cache, clerk, _) =>
@@ -168,6 +169,52 @@ public sealed class CacheTests
             Assert.Null(await cache.GetAsync(key));
         }
     });
+
+    [Fact]
+    public void Overlapping_writes_leave_no_spare_lease() => Run(async (cache, clerk, time) =>
+    {
+        for (var lag = 0; lag < 40; lag++)
+        {
+            var key = $"{lag}";
+            List<Task> writes = [cache.SetAsync(key, _value, _lasting), cache.SetAsync(key, _value, _lasting)];
+            await Task.Delay(TimeSpan.FromMilliseconds(lag / 2), time);
+            writes.Add(lag % 2 == 0 ? cache.RemoveAsync(key) : cache.SetAsync(key, _value, new()));
+            foreach (var write in writes)
+                await write;
+        }
+
+        await AssertEachLeaseHasAnEntryAsync(clerk);
+    });
+
+    [Fact]
+    public void A_canceled_call_ends_as_canceled_and_leaves_no_spare_lease() => Run(async (cache, clerk, time) =>
+    {
+        Func<CancellationToken, Task>[] calls =
+        [
+            token => cache.SetAsync("a", _value, _lasting, token),
+            token => cache.GetAsync("a", token),
+            token => cache.RemoveAsync("a", token),
+        ];
+        foreach (var call in calls)
+        {
+            // Cancel later and later, until the call is faster.
+            for (var moment = TimeSpan.Zero; ; moment += TimeSpan.FromMilliseconds(1))
+            {
+                await cache.SetAsync("a", _value, _lasting);
+                using var stop = new CancellationTokenSource(moment, time);
+                var failure = await Record.ExceptionAsync(() => call(stop.Token));
+                await Task.Delay(TimeSpan.FromSeconds(0.5), time);
+                await AssertEachLeaseHasAnEntryAsync(clerk);
+                if (failure is null)
+                    break;
+                Assert.IsAssignableFrom<OperationCanceledException>(failure);
+            }
+        }
+    });
+
+    private static async Task AssertEachLeaseHasAnEntryAsync(Clerk clerk) => Assert.Equal(
+        (await clerk.ScanAsync("cache/")).Items.Select(entry => entry.Lease).Where(lease => lease != 0).Order(),
+        (await clerk.GetLeasesAsync()).Select(lease => lease.Id));
 
     private static void Run(Func<IDistributedCache, Clerk, TimeProvider, Task> test) => KvLab.RunFirstSeed(3, lab =>
     {
