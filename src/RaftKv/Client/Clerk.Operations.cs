@@ -13,7 +13,7 @@ public sealed partial class Clerk
 
     /// <inheritdoc/>
     public async ValueTask<string?> GetStringAsync(KvKey key, CancellationToken cancellationToken = default) =>
-        StrictUtf8.TextOrNull(await GetAsync(key, cancellationToken));
+        StrictUtf8.TextOrNull(await GetAsync(key, cancellationToken).OnLoopOrPool());
 
     /// <inheritdoc/>
     public ValueTask<long> PutAsync(
@@ -53,6 +53,12 @@ public sealed partial class Clerk
     public ValueTask<SwapResult> CompareAndSwapAsync(
         KvKey key, string? expected, string value, CancellationToken cancellationToken = default) =>
         CompareAndSwapAsync(key, StrictUtf8.BytesOrNull(expected), ClerkArguments.Bytes(value), cancellationToken);
+
+    /// <summary>Compares and swaps with an array as the expected value. A null array means an absent key.</summary>
+    public ValueTask<SwapResult> CompareAndSwapAsync<TBytes>(
+        KvKey key, TBytes? expected, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
+        where TBytes : class, IReadOnlyList<byte> =>
+        CompareAndSwapAsync(key, OptionalBytes.Of(expected), value, cancellationToken);
 
     /// <inheritdoc/>
     public ValueTask<ScanPage> ScanAsync(KvScan range, CancellationToken cancellationToken = default) =>
@@ -98,7 +104,7 @@ public sealed partial class Clerk
     /// <inheritdoc/>
     public async ValueTask<ClerkLease> HoldLeaseAsync(TimeSpan time, CancellationToken cancellationToken = default) =>
         new(await OnLoopAsync(() => KeptLease.GrantAsync(
-            this, time, timeout: null, waiterPermits: null, cancellationToken)));
+            this, time, timeout: null, waiterPermits: null, cancellationToken)).OnLoopOrPool());
 
     /// <inheritdoc/>
     public ValueTask<TimeSpan?> KeepLeaseAsync(long id, CancellationToken cancellationToken = default) =>
@@ -131,13 +137,14 @@ public sealed partial class Clerk
     {
         if (fromRevision == 0)
         {
-            var now = await ScanAsync(range with { CountOnly = true, Revision = 0, Limit = 0 }, cancellationToken);
+            var count = range with { CountOnly = true, Revision = 0, Limit = 0 };
+            var now = await ScanAsync(count, cancellationToken).OnLoopOrPool();
             fromRevision = now.Revision + 1;
         }
 
         while (true)
         {
-            var events = await ReadEventsAsync(range, fromRevision, WatchTurn, cancellationToken);
+            var events = await ReadEventsAsync(range, fromRevision, WatchTurn, cancellationToken).OnLoopOrPool();
             foreach (var change in events.Changes)
                 yield return change;
             fromRevision = events.Revision + 1;
@@ -158,7 +165,7 @@ public sealed partial class Clerk
     /// <inheritdoc/>
     public async ValueTask<ClerkLock> LockAsync(
         KvKey name, TimeSpan? time = null, CancellationToken cancellationToken = default) =>
-        (await TryLockAsync(name, Timeout.InfiniteTimeSpan, time, cancellationToken))!;
+        (await TryLockAsync(name, Timeout.InfiniteTimeSpan, time, cancellationToken).OnLoopOrPool())!;
 
     /// <inheritdoc/>
     public ValueTask<ClerkLock?> TryLockAsync(
@@ -191,6 +198,6 @@ public sealed partial class Clerk
     {
         return Answer(_operations.RunAsync(request, cancellationToken));
 
-        async ValueTask<T> Answer(Task<KvResult> execution) => answer(await execution);
+        async ValueTask<T> Answer(Task<KvResult> execution) => answer(await execution.OnLoopOrPool());
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
@@ -14,7 +15,9 @@ public static class ClerkUpdates
     /// <param name="key">The key.</param>
     /// <param name="change">
     /// Computes the new value from the present one; <see langword="null"/> stands for an absent key in both. It may run
-    /// several times, so it should have no other effect. If it throws, nothing is written.
+    /// several times, so it should have no other effect. If it throws, nothing is written. It runs in the caller's
+    /// synchronization context. Beware of <c>isLast ? null : memory</c>: C# turns that null into an empty value. Return
+    /// only arrays, or write <c>return null;</c> as a statement of its own.
     /// </param>
     /// <param name="cancellationToken">Ends the call.</param>
     /// <returns>The value that was written.</returns>
@@ -48,8 +51,21 @@ public static class ClerkUpdates
         }
     }
 
+    /// <summary>Replaces a key's value with an array that is computed from it. A null array deletes the key.</summary>
+    /// <inheritdoc
+    ///     cref="UpdateAsync(IClerk, KvKey, Func{ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}?}, CancellationToken)"/>
+    [OverloadResolutionPriority(1)]
+    public static ValueTask<ReadOnlyMemory<byte>?> UpdateAsync(
+        this IClerk clerk, KvKey key, Func<ReadOnlyMemory<byte>?, byte[]?> change,
+        CancellationToken cancellationToken = default)
+    {
+        ArgumentNullException.ThrowIfNull(change);
+        return clerk.UpdateAsync(key, present => OptionalBytes.Of(change(present)), cancellationToken);
+    }
+
     /// <summary>Replaces a key's value with one that is computed from it, as text in UTF-8.</summary>
-    /// <inheritdoc cref="UpdateAsync"/>
+    /// <inheritdoc
+    ///     cref="UpdateAsync(IClerk, KvKey, Func{ReadOnlyMemory{byte}?, ReadOnlyMemory{byte}?}, CancellationToken)"/>
     /// <exception cref="System.Text.DecoderFallbackException">The present value is not UTF-8.</exception>
     public static async ValueTask<string?> UpdateStringAsync(
         this IClerk clerk, KvKey key, Func<string?, string?> change, CancellationToken cancellationToken = default)

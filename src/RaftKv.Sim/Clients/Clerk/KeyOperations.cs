@@ -81,12 +81,13 @@ internal static class KeyOperations
     {
         var (key, text, isText) = (job.Draw.Key(), job.Draw.Text(), job.Draw.OneIn(2));
         var (expected, value) = (job.Draw.Expected(key), Encoding.UTF8.GetBytes(text));
+        var isArray = text.Length % 2 == 0;
         return job.CallAsync(
-            isText
-                ? KvRequest.CompareAndSwap(key, expected, value)
-                : KvRequest.CompareAndSwap(key, TextOf(expected), text),
-            () => isText
-                ? job.Clerk.CompareAndSwapAsync(key, TextOf(expected), text, job.Token)
+            !isText ? KvRequest.CompareAndSwap(key, TextOf(expected), text)
+                : isArray ? KvRequest.CompareAndSwap(key, expected?.ToArray(), value)
+                : KvRequest.CompareAndSwap(key, expected, value),
+            () => isText ? job.Clerk.CompareAndSwapAsync(key, TextOf(expected), text, job.Token)
+                : isArray ? job.Clerk.CompareAndSwapAsync(key, expected?.ToArray(), value, job.Token)
                 : job.Clerk.CompareAndSwapAsync(key, expected, value, job.Token),
             (swap, result) => (swap.Swapped, swap.GetString(), swap.Revision)
                 == (result.Succeeded, TextOf(result.Value), result.Revision));

@@ -9,7 +9,8 @@ namespace RaftKv.KeyValue;
 /// <param name="Key">The key; empty if there is a <see cref="Range"/>.</param>
 /// <param name="Expected">
 /// The operand for <see cref="KvTarget.Value"/>; <see langword="null"/>: the key must be absent. An absent key has no
-/// value, so every comparison of its value with another one fails.
+/// value, so every comparison of its value with another one fails. Beware of an array that may be null: C# turns it
+/// into an empty value. Write <c>bytes?.AsMemory()</c>.
 /// </param>
 public sealed record KvCompare(KvKey Key, ReadOnlyMemory<byte>? Expected)
 {

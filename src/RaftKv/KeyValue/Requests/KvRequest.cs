@@ -80,6 +80,7 @@ public enum KvOperation : byte
 public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<byte> Value = default)
 {
     /// <summary>The expected value of a CompareAndSwap; <see langword="null"/>: the key must be absent.</summary>
+    /// <remarks>C# turns a null array into an empty value. The factory method keeps it null.</remarks>
     public ReadOnlyMemory<byte>? Expected { get; init; }
 
     /// <summary>The range of a Scan, DeleteRange or Watch.</summary>
@@ -196,6 +197,10 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     public static KvRequest CompareAndSwap(
         KvKey key, ReadOnlyMemory<byte>? expected, ReadOnlyMemory<byte> value) =>
         new(KvOperation.CompareAndSwap, key, value) { Expected = expected };
+
+    /// <summary>Compares and swaps with an array as the expected value. A null array means an absent key.</summary>
+    public static KvRequest CompareAndSwap<TBytes>(KvKey key, TBytes? expected, ReadOnlyMemory<byte> value)
+        where TBytes : class, IReadOnlyList<byte> => CompareAndSwap(key, OptionalBytes.Of(expected), value);
 
     // The overloads for text have a lower priority, so that a null or default argument still means bytes.
 

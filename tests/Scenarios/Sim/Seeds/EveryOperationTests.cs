@@ -47,13 +47,14 @@ public sealed class EveryOperationTests
             from method in type.Methods
             where method.HasBody
             from instruction in method.Body.Instructions
-            select (instruction.Operand as MethodReference)?.FullName).ToHashSet();
+            select (instruction.Operand as MethodReference)?.GetElementMethod().FullName).ToHashSet();
 
         string[] unused =
         [
             .. from member in Operations().Concat(Options())
                let method = (MethodDefinition)product.LookupToken(member.MetadataToken)
-               where !used.Contains(method.FullName)
+               // A reference from another assembly has a number in place of a type parameter's name.
+               where !used.Contains(method.FullName.Replace("TBytes", "!!0", StringComparison.Ordinal))
                select $"{member.DeclaringType!.Name}.{member.Name}",
         ];
 
