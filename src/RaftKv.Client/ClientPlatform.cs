@@ -45,7 +45,7 @@ internal sealed class ClientPlatform : IAsyncDisposable
                     _closed.SetResult();
                 },
                 null);
-        await _closed.Task;
+        await _closed.Task.OnLoopOrPool();
         _loop.Dispose();
     }
 

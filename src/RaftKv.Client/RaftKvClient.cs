@@ -27,6 +27,9 @@ public static class RaftKvClient
         options.Validate();
         foreach (var endpoint in options.Endpoints)
             HostPort.ParseRemote(endpoint);
+        // The loop has the same clock, and its own timers are on time while the thread pool is busy.
+        if (options.Time == TimeProvider.System)
+            options = options with { Time = null };
         var platform = new ClientPlatform(logging ?? NullLoggerFactory.Instance, options.Tls);
         platform.AllowSilence(options.AttemptTimeout);
         return new Clerk(platform.Platform, options, platform)

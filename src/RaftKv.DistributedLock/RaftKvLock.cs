@@ -22,7 +22,7 @@ internal sealed class RaftKvLock(Clerk clerk, string name, string key, TimeSpan?
         return TakeAsync();
 
         async ValueTask<IDistributedSynchronizationHandle?> TakeAsync() =>
-            await clerk.TryLockAsync(key, timeout, time, cancellationToken) is { } held
+            await clerk.TryLockAsync(key, timeout, time, cancellationToken).OnLoopOrPool() is { } held
                 ? new LockHandle(clerk, held)
                 : null;
     }
@@ -34,7 +34,8 @@ internal sealed class RaftKvLock(Clerk clerk, string name, string key, TimeSpan?
 
         async ValueTask<IDistributedSynchronizationHandle> OrTimeOutAsync(
             ValueTask<IDistributedSynchronizationHandle?> attempt) =>
-            await attempt ?? throw new TimeoutException($"Others have had the lock '{name}' for {timeout}.");
+            await attempt.OnLoopOrPool()
+                ?? throw new TimeoutException($"Others have had the lock '{name}' for {timeout}.");
     }
 
     public IDistributedSynchronizationHandle? TryAcquire(

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using RaftKv.Platform;
 
 namespace RaftKv.Diagnostics;
@@ -17,6 +18,13 @@ internal static class Assertions
     /// <summary>Whether the program's runtime configuration has the switch. Compilers treat it as a constant.</summary>
     [FeatureSwitchDefinition(Switch)]
     public static bool AreOn { get; } = AppContext.TryGetSwitch(Switch, out var isOn) && isOn;
+
+    /// <summary>Asserts that a callback runs on its loop.</summary>
+    public static void OnLoop(NodeLoop loop, [CallerMemberName] string callback = "")
+    {
+        if (AreOn && !loop.IsCurrent)
+            throw Failed($"{callback} runs outside its loop");
+    }
 
     /// <summary>Returns the exception to throw. The loop throws it, too, so that no caller can swallow it.</summary>
     /// <param name="details">The numbers that contradict the fact.</param>

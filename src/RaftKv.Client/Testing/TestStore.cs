@@ -135,7 +135,7 @@ public sealed class TestStore : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         foreach (var clerk in _channels.Keys)
-            await clerk.DisposeAsync();
+            await clerk.DisposeAsync().OnLoopOrPool();
         _loop.Dispose();
         while (_goals.TryDequeue(out var goal))
             goal.Reached.SetException(new ObjectDisposedException(nameof(TestStore)));
@@ -152,9 +152,9 @@ public sealed class TestStore : IAsyncDisposable
             KeyValue = options,
             Rpc = _noConnections,
         };
-        store._server = await store.Clerk.OnLoopAsync(() => KvServer.StartAsync(server, store.Platform));
+        store._server = await store.Clerk.OnLoopAsync(() => KvServer.StartAsync(server, store.Platform)).OnLoopOrPool();
         // The server elects itself and begins its history.
-        await store.AdvanceAsync(TimeSpan.FromSeconds(2));
+        await store.AdvanceAsync(TimeSpan.FromSeconds(2)).OnLoopOrPool();
         return store;
     }
 

@@ -17,7 +17,7 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
             store.RequireOpen();
             return await store.Attempts.ChannelTo(server)
                 .CallAsync(new StatusRequest(), options.AttemptTimeout, cancellationToken);
-        });
+        }).OnLoopOrPool();
         cancellationToken.ThrowIfCancellationRequested();
         return result switch
         {
@@ -47,7 +47,7 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
         };
         while (!download.IsComplete)
         {
-            var piece = await loop.RunAsync(download.NextAsync);
+            var piece = await loop.RunAsync(download.NextAsync).OnLoopOrPool();
             options.SnapshotProgress?.Invoke(piece.Offset + piece.Data.Length, piece.TotalBytes);
             yield return piece;
         }
@@ -56,7 +56,7 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
     public async ValueTask<ClusterMembers> AskMembersAsync(
         MembershipRequest request, CancellationToken cancellationToken)
     {
-        var reply = await AdministerAsync(request, cancellationToken);
+        var reply = await AdministerAsync(request, cancellationToken).OnLoopOrPool();
         return reply.Value is { } bytes && ConfigurationCodec.TryDecode(bytes.Span, out var configuration)
             ? new ClusterMembers(configuration, Leader(configuration, reply.LeaderAddress))
             : throw new ClerkUnavailableException("The server's list of members cannot be decoded.");

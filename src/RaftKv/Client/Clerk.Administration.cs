@@ -13,7 +13,8 @@ public sealed partial class Clerk
     public async ValueTask TransferLeadershipAsync(int? node = null, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(node ?? 1, 1, nameof(node));
-        await _administration.AdministerAsync(new TransferRequest(new NodeId(node ?? 0)), cancellationToken);
+        await _administration.AdministerAsync(new TransferRequest(new NodeId(node ?? 0)), cancellationToken)
+            .OnLoopOrPool();
     }
 
     /// <summary>Reads the members and the current leader from the leader.</summary>
@@ -23,7 +24,8 @@ public sealed partial class Clerk
 
     /// <summary>Reads the members when no change of them is in progress.</summary>
     internal async ValueTask<Configuration> GetSettledMembersAsync(CancellationToken cancellationToken) =>
-        (await _administration.AskMembersAsync(new MembershipRequest([], WhenSettled: true), cancellationToken))
+        (await _administration.AskMembersAsync(new MembershipRequest([], WhenSettled: true), cancellationToken)
+            .OnLoopOrPool())
         .Configuration;
 
     /// <summary>
@@ -48,8 +50,8 @@ public sealed partial class Clerk
         IReadOnlyList<MemberChange> changes, bool force = false, CancellationToken cancellationToken = default)
     {
         await _administration.AskMembersAsync(
-            new MembershipRequest([.. changes], WhenSettled: false) { Force = force }, cancellationToken);
-        return await GetSettledMembersAsync(cancellationToken);
+            new MembershipRequest([.. changes], WhenSettled: false) { Force = force }, cancellationToken).OnLoopOrPool();
+        return await GetSettledMembersAsync(cancellationToken).OnLoopOrPool();
     }
 
     /// <summary>Asks one server for its own status, whether it leads or not. There are no retries.</summary>

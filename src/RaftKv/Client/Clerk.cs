@@ -40,9 +40,12 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
         NodePlatform platform, ClerkOptions options, Func<NodePlatform, string, ClerkOptions, IKvChannel> open)
     {
         options.Validate();
-        _platform = options.Time is { } time ? platform with { Time = time } : platform;
+        _platform = options.Time is { } time ? platform with { Time = new ForeignClock(time, platform.Loop) } : platform;
         _options = options = options with
         {
+            // A configuration binder may still write into the caller's objects.
+            Reads = options.Reads with { },
+            Rpc = options.Rpc with { },
             Trust = options.Trust ?? new EndpointTrust(options.Endpoints),
             AttemptTimeout = Deadline.Bounded(options.AttemptTimeout),
             OperationTimeout = Deadline.Bounded(options.OperationTimeout),
@@ -98,6 +101,9 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     /// <summary>Runs an action and blocks the calling thread until its end. A simulated Clerk cannot do that.</summary>
     internal Action<Func<Task>>? RunBlocking { get; init; }
 
+    /// <summary>Whether <see cref="DisposeAsync"/> blocks like <see cref="Dispose"/>.</summary>
+    internal bool DisposesSynchronously { get; set; }
+
     /// <summary>Canceled when the Clerk is being disposed.</summary>
     internal CancellationToken Closing => _store.Closing;
 
@@ -107,29 +113,10 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     /// </summary>
     public async ValueTask DisposeAsync()
     {
-        try
-        {
-            if (_platform.Loop.IsStopped)
-                return;
-            await OnLoopAsync<object?>(async () =>
-            {
-                await _store.StopAsync();
-                await _shards.CloseAsync();
-                _store.Dispose();
-                return null;
-            });
-            if (_owned is not null)
-                await _owned.DisposeAsync();
-        }
-        catch (ObjectDisposedException)
-        {
-            // Another thread has disposed the Clerk.
-        }
-        finally
-        {
-            if (_platform.Loop.IsStopped)
-                _loop.EndPostedCalls();
-        }
+        if (DisposesSynchronously)
+            Dispose();
+        else
+            await CloseAsync().OnLoopOrPool();
     }
 
     /// <summary>
@@ -139,13 +126,13 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     public void Dispose()
     {
         if (RunBlocking is null || _platform.Loop.IsCurrent)
-            _ = DisposeAsync().AsTask();
+            _ = CloseAsync();
         else
-            RunBlocking(() => DisposeAsync().AsTask());
+            RunBlocking(CloseAsync);
     }
 
-    /// <inheritdoc cref="ClerkLoop.RunAsync"/>
-    internal Task<T> OnLoopAsync<T>(Func<Task<T>> run) => _loop.RunAsync(run);
+    /// <inheritdoc cref="ClerkLoop.RunInTraceAsync"/>
+    internal Task<T> OnLoopAsync<T>(Func<Task<T>> run) => _loop.RunInTraceAsync(run);
 
     /// <summary>Waits a little before a question is repeated.</summary>
     internal Task PauseAsync(CancellationToken cancellationToken) =>
@@ -172,6 +159,33 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
             Incarnation = incarnation == 0 ? _options.Incarnation : () => incarnation,
         },
         Open);
+
+    private async Task CloseAsync()
+    {
+        try
+        {
+            if (_platform.Loop.IsStopped)
+                return;
+            await OnLoopAsync<object?>(async () =>
+            {
+                await _store.StopAsync();
+                await _shards.CloseAsync();
+                _store.Dispose();
+                return null;
+            }).OnLoopOrPool();
+            if (_owned is not null)
+                await _owned.DisposeAsync().OnLoopOrPool();
+        }
+        catch (ObjectDisposedException)
+        {
+            // Another thread has disposed the Clerk.
+        }
+        finally
+        {
+            if (_platform.Loop.IsStopped)
+                _loop.EndPostedCalls();
+        }
+    }
 
     private ClerkOptions OptionsFor(IReadOnlyList<string>? servers) =>
         _options with { Endpoints = servers ?? _store.Attempts.Servers.Addresses, Observer = null, RoundFailed = null };

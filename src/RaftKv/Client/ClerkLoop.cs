@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Platform;
 
@@ -11,6 +12,19 @@ internal sealed class ClerkLoop(NodePlatform platform)
 
     /// <summary>Ends the calls that were posted when the loop stopped. They will never run.</summary>
     public void EndPostedCalls() => _ended.Cancel();
+
+    /// <summary>Runs an action on the loop, and keeps the operations that it begins in the caller's trace.</summary>
+    public Task<T> RunInTraceAsync<T>(Func<Task<T>> run)
+    {
+        if (platform.Loop.IsCurrent || Activity.Current is not { } caller)
+            return RunAsync(run);
+        // The loop gets its own context back when this async lambda first waits.
+        return RunAsync(async () =>
+        {
+            Activity.Current = caller;
+            return await run();
+        });
+    }
 
     /// <summary>
     /// Runs an action on the loop, at once if the caller is there. The caller resumes in its own context.

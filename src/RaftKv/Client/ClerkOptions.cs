@@ -7,7 +7,8 @@ namespace RaftKv.Client;
 public sealed record ClerkOptions
 {
     /// <summary>
-    /// Addresses of servers. Some of them are enough, because followers name the leader. Not empty, no duplicates.
+    /// Addresses of servers. Name all members: while the named ones are down, the Clerk may not find the others. Not
+    /// empty, no duplicates.
     /// </summary>
     public required IReadOnlyList<string> Endpoints { get; init; }
 
@@ -89,7 +90,10 @@ public sealed record ClerkOptions
     /// <summary>The files for TLS. <see langword="null"/>, the default: nothing is encrypted.</summary>
     public TlsOptions? Tls { get; init; }
 
-    /// <summary>The clock for timeouts and pauses. Default: the platform's.</summary>
+    /// <summary>
+    /// The clock for timeouts and pauses. Its timers may call back on any thread. While a fake clock stands still,
+    /// nothing times out, and no pause ends. Default: the platform's.
+    /// </summary>
     public TimeProvider? Time { get; init; }
 
     /// <summary>Observes all operations, for example to record a history.</summary>

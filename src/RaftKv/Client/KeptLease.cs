@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
@@ -80,7 +81,7 @@ internal sealed class KeptLease
                 if (permit is not null)
                     await permit.Signal.WaitAsync(_time, Timeout.InfiniteTimeSpan, patience.Token);
                 return await _clerk.RevokeLeaseAsync(Id, patience.Token);
-            });
+            }).OnLoopOrPool();
         }
         catch (Exception failure) when (
             failure is ClerkException or OperationCanceledException or ObjectDisposedException)
@@ -96,6 +97,7 @@ internal sealed class KeptLease
 
     private async Task RenewAsync(long asked)
     {
+        Tracing.LeaveTrace();
         var isKnown = true;
         while (isKnown)
         {
@@ -135,6 +137,7 @@ internal sealed class KeptLease
 
     private void OnTimer()
     {
+        Assertions.OnLoop(_clerk.Loop);
         // A renewal may have come first.
         if (!IsAlive)
             Close(isLost: true);

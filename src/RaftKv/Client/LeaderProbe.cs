@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 
@@ -99,6 +100,7 @@ internal sealed class LeaderProbe(
 
     private void OnSilence()
     {
+        Assertions.OnLoop(platform.Loop);
         var silence = Silence();
         _askAfter = silence + AtMostOneAttempt(silence / 4);
         Arm();

@@ -27,7 +27,7 @@ internal sealed class LockQueue(Clerk clerk, LockWaiters waiters)
             try
             {
                 var taken = await clerk.OnLoopAsync(
-                    () => TakeLockAsync(name, wait, time ?? _lockTime, cancellationToken));
+                    () => TakeLockAsync(name, wait, time ?? _lockTime, cancellationToken)).OnLoopOrPool();
                 return taken is var (lease, token) ? new ClerkLock(lease, token) : null;
             }
             catch (ClerkOutcomeUnknownException unknown)

@@ -56,6 +56,8 @@ internal sealed class OperationRunner(
     {
         store.RequireOpen();
         options.Observer?.Invoked(operation);
+        // The operation has its span. The connection and the session that it may open serve later callers, too.
+        Tracing.LeaveTrace();
         Ending ending;
         try
         {
@@ -76,6 +78,7 @@ internal sealed class OperationRunner(
             throw;
         }
 
+        Assertions.OnLoop(platform.Loop);
         operation.Trace?.SetStatus(
             ending.Failure is null ? ActivityStatusCode.Ok : ActivityStatusCode.Error, ending.Failure?.Message).Stop();
         switch (ending.Failure)

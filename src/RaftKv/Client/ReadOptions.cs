@@ -6,7 +6,8 @@ namespace RaftKv.Client;
 public sealed record ReadOptions
 {
     /// <summary>Linearizable: the leader answers after a round of heartbeats has confirmed it.</summary>
-    public static ReadOptions Default { get; } = new();
+    /// <remarks>Each call returns a new object, because a configuration binder writes into init properties.</remarks>
+    public static ReadOptions Default => new();
 
     /// <summary>The consistency of the response.</summary>
     public ReadConsistency Consistency { get; init; } = ReadConsistency.ReadIndex;

@@ -43,10 +43,22 @@ public static class Tracing
     internal static Activity? Start(string name, ActivityKind kind, ActivityContext parent = default)
     {
         var current = Activity.Current;
+        // Work may outlive its request, and the setter below ignores an activity that has ended.
+        var context = current is { IsStopped: true } ? ExecutionContext.Capture() : null;
         var span = Source.StartActivity(name, kind, parent);
         // Many requests take turns on a loop, so none of them is the current one there.
-        Activity.Current = current;
+        if (context is null)
+            Activity.Current = current;
+        else
+            ExecutionContext.Restore(context);
         return span is { Recorded: true } ? span : null;
+    }
+
+    /// <summary>Leaves the caller's trace for the rest of an async method, and for the work that it starts.</summary>
+    internal static void LeaveTrace()
+    {
+        if (Activity.Current is not null)
+            Activity.Current = null;
     }
 
     /// <summary>Starts a span for a step of a request on its server. It names the request's method, too.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.Platform;
 
 namespace RaftKv.Rpc;
@@ -100,6 +101,7 @@ internal sealed class PendingCalls(NodePlatform platform, ICallOwner owner) : ID
 
     private void OnTimer()
     {
+        Assertions.OnLoop(platform.Loop);
         _timerDue = long.MaxValue;
         var now = platform.Time.GetTimestamp();
         while (TryPeekDeadline(out var correlation, out var deadline))

@@ -9,19 +9,17 @@ namespace RaftKv.Scenarios.Client;
 public sealed class ClerkOverRpcTests : IDisposable
 {
     private readonly RpcWorld _world = new();
-    private readonly Clerk _clerk;
 
-    public ClerkOverRpcTests() =>
-        _clerk = new Clerk(_world.Platform, new ClerkOptions { Endpoints = ["nowhere", "one"], ClusterId = "c" });
+    private Clerk Clerk => field ??= _world.NewClerk(new() { Endpoints = ["nowhere", "one"], ClusterId = "c" });
 
     public void Dispose() => _world.Dispose();
 
     [Fact]
     public void Requests_and_replies_pass_through_frames()
     {
-        var get = _clerk.GetAsync("ä").AsTask();
-        var absent = _clerk.GetAsync("absent").AsTask();
-        var append = _clerk.AppendAsync("k", "v").AsTask();
+        var get = Clerk.GetAsync("ä").AsTask();
+        var absent = Clerk.GetAsync("absent").AsTask();
+        var append = Clerk.AppendAsync("k", "v").AsTask();
 
         _world.Network.Deliver();
         Assert.Equal(["ä", "absent", "k"], _world.Commands.Select(request => request.Command.Key));
@@ -39,7 +37,7 @@ public sealed class ClerkOverRpcTests : IDisposable
     [Fact]
     public void A_clerk_repeats_the_same_write_after_its_connection_breaks()
     {
-        var append = _clerk.AppendAsync("k", "v").AsTask();
+        var append = Clerk.AppendAsync("k", "v").AsTask();
         _world.Network.Deliver();
         _world.Connection.Other.Dispose();
         for (var i = 0; i < 500 && _world.Commands.Count < 2; i++)
@@ -59,7 +57,7 @@ public sealed class ClerkOverRpcTests : IDisposable
     [Fact]
     public void A_clerk_of_another_cluster_is_refused_at_once_with_the_reason()
     {
-        var stranger = new Clerk(_world.Platform, new ClerkOptions { Endpoints = ["one"], ClusterId = "other" });
+        var stranger = _world.NewClerk(new ClerkOptions { Endpoints = ["one"], ClusterId = "other" });
         var put = stranger.PutAsync("k", "v").AsTask();
         _world.Network.Deliver();
 
@@ -71,10 +69,10 @@ public sealed class ClerkOverRpcTests : IDisposable
     [Fact]
     public void Disposing_closes_the_session_then_the_connection()
     {
-        var append = _clerk.AppendAsync("k", "v").AsTask();
+        var append = Clerk.AppendAsync("k", "v").AsTask();
         _world.Network.Deliver();
 
-        _ = _clerk.DisposeAsync().AsTask();
+        _ = Clerk.DisposeAsync().AsTask();
 
         Assert.IsType<ClerkOutcomeUnknownException>(append.Exception?.InnerException);
         _world.Network.Deliver();
@@ -87,7 +85,7 @@ public sealed class ClerkOverRpcTests : IDisposable
     [Fact]
     public void A_command_larger_than_a_frame_is_not_applied()
     {
-        var put = _clerk.PutAsync("k", new byte[_world.Options.MaxBodyBytes + 1]).AsTask();
+        var put = Clerk.PutAsync("k", new byte[_world.Options.MaxBodyBytes + 1]).AsTask();
         _world.Network.Deliver();
 
         var error = Assert.Throws<KvRejectedException>(() => put.Now());

@@ -61,6 +61,8 @@ internal sealed class ClerkWorld : IDisposable
 
     public Clerk Clerk(IClerkObserver? observer = null)
     {
+        // After a test's constructor, xunit wraps the context. The Clerk would take the wrapper for a user's context.
+        SynchronizationContext.SetSynchronizationContext(Loop);
         var platform = new NodePlatform(Loop, Time, null!, null!, Entropy, NullLoggerFactory.Instance);
         return new Clerk(
             platform, Options with { Observer = observer }, (_, address, _) => new ScriptedChannel(this, address));

@@ -1,6 +1,7 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using Microsoft.Extensions.Time.Testing;
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
@@ -83,6 +84,13 @@ internal sealed class RpcWorld : IDisposable
             reply.Send(new KvReply(new KvResult(KvStatus.Ok) { Session = new(new(7), TimeSpan.FromHours(1)) }));
         else
             Commands.Add((command, reply));
+    }
+
+    /// <summary>Call this in the test itself. After a constructor, xunit hides the loop in its own context.</summary>
+    public Clerk NewClerk(ClerkOptions options, INetwork? network = null)
+    {
+        SynchronizationContext.SetSynchronizationContext(Platform.Loop);
+        return new Clerk(Platform with { Network = network ?? Platform.Network }, options);
     }
 
     public void Dispose()

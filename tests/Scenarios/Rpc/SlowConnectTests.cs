@@ -108,7 +108,7 @@ public sealed class SlowConnectTests : IDisposable
         SynchronizationContext.SetSynchronizationContext(_world.Platform.Loop);
         _network.Delay = TimeSpan.FromMilliseconds(400);
         var options = new ClerkOptions { Endpoints = ["one", "nowhere"], ClusterId = "c" };
-        var clerk = new Clerk(_world.Platform with { Network = _network }, options);
+        var clerk = _world.NewClerk(options, _network);
 
         _ = clerk.GetAsync("k").AsTask();
         for (var steps = 0; steps < 500 && _world.Commands.Count == 0; steps++)
