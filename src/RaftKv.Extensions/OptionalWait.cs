@@ -1,11 +1,10 @@
 using System.Diagnostics;
-using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 
 namespace RaftKv.Extensions;
 
 /// <summary>The time for which all optional prefixes of one configuration together hold up the program.</summary>
-internal sealed partial class OptionalWait
+internal sealed class OptionalWait
 {
     private static readonly TimeSpan _longest = TimeSpan.FromMilliseconds(int.MaxValue);
 
@@ -15,8 +14,7 @@ internal sealed partial class OptionalWait
     /// <summary>The whole time; <see langword="null"/>: the <see cref="ClerkOptions.OperationTimeout"/>.</summary>
     public TimeSpan? Limit { get; set; }
 
-    /// <summary>The log; <see langword="null"/>: the standard error, because a host has no logger yet.</summary>
-    public ILogger? Logger { get; set; }
+    public SettingsLog Log { get; } = new();
 
     /// <summary>Waits for the first read of a prefix. A read that takes too long goes on.</summary>
     /// <returns>The revision that was read; 0 if the store has not answered in time.</returns>
@@ -31,7 +29,8 @@ internal sealed partial class OptionalWait
         var began = Stopwatch.GetTimestamp();
         var reading = read();
         if (!Ends(reading, oneAttempt) && allowed > oneAttempt)
-            Report($"the start waits up to {allowed.TotalMilliseconds:0} ms for the settings '{prefix}' from {store}");
+            Log.Wait(
+                $"the start waits up to {allowed.TotalMilliseconds:0} ms for the settings '{prefix}' from {store}");
         while (Ends(reading, Left()) && reading.Exception?.InnerException is ClerkUnavailableException
             && Left() > TimeSpan.Zero)
             reading = read();
@@ -39,7 +38,7 @@ internal sealed partial class OptionalWait
             return reading.GetAwaiter().GetResult();
         _used += Stopwatch.GetElapsedTime(began);
         var reason = reading.Exception?.InnerException?.Message ?? $"{store} has not answered in time.";
-        Report($"the program starts without the settings '{prefix}', and gets them when it can. {reason}");
+        Log.Wait($"the program starts without the settings '{prefix}', and gets them when it can. {reason}");
         _ = reading.ContinueWith(static late => late.Exception, TaskScheduler.Default);
         return 0;
 
@@ -49,15 +48,4 @@ internal sealed partial class OptionalWait
     private static TimeSpan Min(TimeSpan one, TimeSpan other) => one < other ? one : other;
 
     private static bool Ends(Task task, TimeSpan within) => Task.WaitAny([task], within) == 0;
-
-    [LoggerMessage(1, LogLevel.Warning, "{Wait}", EventName = "OptionalSettings")]
-    private static partial void Log(ILogger logger, string wait);
-
-    private void Report(string line)
-    {
-        if (Logger is null)
-            Console.Error.WriteLine($"RaftKv: {line}");
-        else
-            Log(Logger, line);
-    }
 }

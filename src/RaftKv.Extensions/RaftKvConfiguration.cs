@@ -13,7 +13,8 @@ public static class RaftKvConfiguration
 
     /// <summary>
     /// Adds the keys that begin with a prefix, and reloads them when they change. The prefix is cut off, and a slash
-    /// separates sections like a colon: <c>config/shop/Logging/LogLevel/Default</c>.
+    /// separates sections like a colon: <c>config/shop/Logging/LogLevel/Default</c>. If several keys name the same
+    /// setting, the one that was written last wins.
     /// </summary>
     /// <param name="builder">The configuration.</param>
     /// <param name="endpoints">Comma-separated addresses of servers: <c>10.0.0.1:7001,10.0.0.2:7001</c>.</param>
@@ -35,7 +36,8 @@ public static class RaftKvConfiguration
         this IConfigurationBuilder builder, ClerkOptions options, string prefix, bool optional = false)
     {
         options.Validate();
-        return builder.Add(new Source(options, prefix, optional ? _waits.GetOrCreateValue(builder) : null));
+        var shared = _waits.GetOrCreateValue(builder);
+        return builder.Add(new Source(options, prefix, optional ? shared : null, shared.Log));
     }
 
     /// <summary>
@@ -44,7 +46,10 @@ public static class RaftKvConfiguration
     /// </summary>
     /// <param name="builder">The configuration.</param>
     /// <param name="wait">The time. With zero, the program starts at once, and gets the keys a moment later.</param>
-    /// <param name="logger">Hears of the wait. Without one, the lines go to the standard error.</param>
+    /// <param name="logger">
+    /// Hears of the wait, and of failed reloads. Without one, the lines go to the standard error until the host has
+    /// created its Clerk, and then to the host's log.
+    /// </param>
     /// <exception cref="ArgumentOutOfRangeException">The time is negative, and not infinite.</exception>
     public static IConfigurationBuilder SetRaftKvOptionalWait(
         this IConfigurationBuilder builder, TimeSpan wait, ILogger? logger = null)
@@ -53,13 +58,14 @@ public static class RaftKvConfiguration
             ArgumentOutOfRangeException.ThrowIfLessThan(wait, TimeSpan.Zero);
         var shared = _waits.GetOrCreateValue(builder);
         shared.Limit = wait;
-        shared.Logger = logger;
+        shared.Log.Logger = logger;
         return builder;
     }
 
-    private sealed class Source(ClerkOptions options, string prefix, OptionalWait? optional) : IConfigurationSource
+    private sealed class Source(ClerkOptions options, string prefix, OptionalWait? optional, SettingsLog log)
+        : IConfigurationSource
     {
         public IConfigurationProvider Build(IConfigurationBuilder builder) =>
-            new RaftKvConfigurationProvider(RaftKvClient.Connect(options), options, prefix, optional);
+            new RaftKvConfigurationProvider(RaftKvClient.Connect(options), options, prefix, optional, log);
     }
 }

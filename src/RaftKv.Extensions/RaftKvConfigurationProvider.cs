@@ -7,7 +7,7 @@ namespace RaftKv.Extensions;
 
 /// <summary>Reads the configuration from the store, and again after each change.</summary>
 internal sealed class RaftKvConfigurationProvider(
-    Clerk clerk, ClerkOptions options, string prefix, OptionalWait? optional)
+    Clerk clerk, ClerkOptions options, string prefix, OptionalWait? optional, SettingsLog log)
     : ConfigurationProvider, IDisposable
 {
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
@@ -19,6 +19,8 @@ internal sealed class RaftKvConfigurationProvider(
     private long _reads;
     private long _shownRead;
     private List<KvItem> _shown = [];
+
+    public SettingsLog Log => log;
 
     public override void Load()
     {
@@ -40,17 +42,16 @@ internal sealed class RaftKvConfigurationProvider(
             throw;
         }
 
-        _watch ??= Task.Run(() => WatchAsync(revision));
+        // The watch outlives its caller, so it must not inherit the caller's trace.
+        using (ExecutionContext.SuppressFlow())
+            _watch ??= Task.Run(() => WatchAsync(revision));
     }
 
+    /// <summary>Does not wait for the watch, because the caller may be one of its listeners.</summary>
     public void Dispose()
     {
         _stop.Cancel();
-        Task.Run(async () =>
-        {
-            await clerk.DisposeAsync();
-            await (_watch ?? Task.CompletedTask);
-        }).GetAwaiter().GetResult();
+        clerk.Dispose();
     }
 
     private static bool AreEqual(KvItem one, KvItem other) =>
@@ -80,6 +81,7 @@ internal sealed class RaftKvConfigurationProvider(
         return revision;
     }
 
+    /// <summary>Reads the keys, oldest first, so that the newest spelling of a setting wins.</summary>
     private async Task<(List<KvItem> Items, long Revision)> ScanAsync()
     {
         var items = new List<KvItem>();
@@ -88,7 +90,7 @@ internal sealed class RaftKvConfigurationProvider(
             var page = await clerk.ScanAsync(range, _stop.Token);
             items.AddRange(page.Items);
             if (page.Next is null)
-                return (items, page.Revision);
+                return ([.. items.OrderBy(item => item.ModRevision)], page.Revision);
             range = range with { From = page.Next, Revision = page.Revision };
         }
     }
@@ -118,6 +120,7 @@ internal sealed class RaftKvConfigurationProvider(
     /// <param name="revision">The revision of the present data; 0: nothing has been read yet.</param>
     private async Task WatchAsync(long revision)
     {
+        var isFailing = false;
         while (!_stop.IsCancellationRequested)
         {
             try
@@ -125,22 +128,41 @@ internal sealed class RaftKvConfigurationProvider(
                 if (revision != 0)
                     await AwaitChangeAsync(revision);
                 revision = await ReadAsync();
-                OnReload();
+                if (isFailing)
+                    log.Reload($"the settings '{prefix}' reload again");
+                isFailing = false;
+                TellListeners();
             }
-            catch (ClerkException)
-            {
-                // The store does not answer, or has forgotten the revision.
-                revision = 0;
-                await Task.Delay(_pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-            catch (AggregateException)
-            {
-                // A listener has failed. The others know of the change.
-            }
-            catch (Exception end) when (end is OperationCanceledException or ObjectDisposedException)
+            catch (Exception) when (_stop.IsCancellationRequested)
             {
                 return;
             }
+            catch (Exception failure)
+            {
+                // A store that has only forgotten the revision answers the next read.
+                if (!isFailing && failure is not KvRejectedException { Refusal.Reason: KvReason.Compacted })
+                {
+                    isFailing = true;
+                    log.Reload($"cannot reload the settings '{prefix}', and keeps trying: {failure.Message}");
+                }
+
+                revision = 0;
+                await Task.Delay(_pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+    }
+
+    private void TellListeners()
+    {
+        _stop.Token.ThrowIfCancellationRequested();
+        try
+        {
+            OnReload();
+        }
+        catch (AggregateException failure) when (!_stop.IsCancellationRequested)
+        {
+            // The other listeners know of the change.
+            log.Reload($"a listener has failed after a change of the settings '{prefix}': {failure.Flatten().Message}");
         }
     }
 }

@@ -12,7 +12,7 @@ internal sealed class RaftKvHealthCheck(Clerk clerk, TimeSpan timeout) : IHealth
     {
         try
         {
-            await AskAsync(cancellationToken);
+            await AskAsync(cancellationToken).OnLoopOrPool();
             return HealthCheckResult.Healthy();
         }
         catch (ClerkException failure)
@@ -29,14 +29,15 @@ internal sealed class RaftKvHealthCheck(Clerk clerk, TimeSpan timeout) : IHealth
     {
         try
         {
-            await clerk.ReadAsync(KvRequest.Get("health"), new ReadOptions { Timeout = timeout }, cancellationToken);
+            var reads = new ReadOptions { Timeout = timeout };
+            await clerk.ReadAsync(KvRequest.Get("health"), reads, cancellationToken).OnLoopOrPool();
         }
         catch (KvRejectedException)
         {
             // This program may not read the key. Every server can say that, but only a leader names the members.
             using var deadline = new CancellationTokenSource(timeout, clerk.Time);
             using var either = CancellationTokenSource.CreateLinkedTokenSource(deadline.Token, cancellationToken);
-            await clerk.GetMembersAsync(either.Token);
+            await clerk.GetMembersAsync(either.Token).OnLoopOrPool();
         }
     }
 }

@@ -1,6 +1,8 @@
 using Microsoft.Extensions.Caching.Distributed;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 
@@ -24,7 +26,7 @@ public static class RaftKvServices
     public static IServiceCollection AddRaftKv(this IServiceCollection services, ClerkOptions options)
     {
         options.Validate();
-        services.TryAddSingleton(provider => RaftKvClient.Connect(options, provider.GetService<ILoggerFactory>()));
+        services.TryAddSingleton(provider => Connect(options, provider));
         services.TryAddSingleton<IClerk>(provider => provider.GetRequiredService<Clerk>());
         return services;
     }
@@ -51,7 +53,35 @@ public static class RaftKvServices
     /// <param name="checks">The health checks of a program with a <see cref="Clerk"/>.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="timeout">How long to wait for an answer. Default 5 s.</param>
+    /// <param name="failureStatus">What the check reports when it fails. Default: unhealthy.</param>
+    /// <param name="tags">The tags by which an endpoint selects the check.</param>
     public static IHealthChecksBuilder AddRaftKv(
-        this IHealthChecksBuilder checks, string name = "raftkv", TimeSpan? timeout = null) =>
-        checks.AddTypeActivatedCheck<RaftKvHealthCheck>(name, timeout ?? TimeSpan.FromSeconds(5));
+        this IHealthChecksBuilder checks, string name = "raftkv", TimeSpan? timeout = null,
+        HealthStatus? failureStatus = null, IEnumerable<string>? tags = null) =>
+        checks.AddTypeActivatedCheck<RaftKvHealthCheck>(
+            name, failureStatus, tags ?? [], args: [timeout ?? TimeSpan.FromSeconds(5)]);
+
+    /// <summary>Adds the check with the default failure status, and without tags.</summary>
+    public static IHealthChecksBuilder AddRaftKv(this IHealthChecksBuilder checks, string name, TimeSpan? timeout) =>
+        checks.AddRaftKv(name, timeout, failureStatus: null);
+
+    /// <summary>
+    /// Keeps the disposal of a host on its caller's thread. That may be a listener of the settings, and on any other
+    /// thread, the disposal of the configuration would wait for this listener.
+    /// </summary>
+    internal static Clerk ForContainer(Clerk clerk)
+    {
+        clerk.DisposesSynchronously = true;
+        return clerk;
+    }
+
+    private static Clerk Connect(ClerkOptions options, IServiceProvider services)
+    {
+        var logging = services.GetService<ILoggerFactory>();
+        // The configuration was built before the host had a logger.
+        var sources = (services.GetService<IConfiguration>() as IConfigurationRoot)?.Providers ?? [];
+        foreach (var settings in sources.OfType<RaftKvConfigurationProvider>())
+            settings.Log.Logger ??= logging?.CreateLogger(typeof(RaftKvConfiguration));
+        return ForContainer(RaftKvClient.Connect(options, logging));
+    }
 }

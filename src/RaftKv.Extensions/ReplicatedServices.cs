@@ -57,7 +57,7 @@ public static partial class ReplicatedServices
                 options, server, new OwnCluster(options.DataDirectory), logging,
                 provider.GetRequiredService<IHostApplicationLifetime>(), provider.GetService<IMeterFactory>());
         });
-        services.AddKeyedSingleton(typeof(T), (provider, _) => HostOf(provider).Clerk);
+        services.AddKeyedSingleton(typeof(T), (provider, _) => RaftKvServices.ForContainer(HostOf(provider).Clerk));
         services.AddSingleton<IHostedService>(HostOf);
         services.AddSingleton(provider => new ReplicatedClient<T>(HostOf(provider).Clerk)
         {

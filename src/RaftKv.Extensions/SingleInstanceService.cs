@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Client;
 
 namespace RaftKv.Extensions;
@@ -21,9 +22,18 @@ public abstract class SingleInstanceService(Clerk clerk, string name, TimeSpan? 
         LoggerMessage.Define<string, double, string>(
             LogLevel.Warning, default, "cannot take the lock {Name}, and tries again in {Seconds} s: {Problem}");
 
+    private static readonly Action<ILogger, string, Exception?> _logLoss = LoggerMessage.Define<string>(
+        LogLevel.Warning, default, "the lock {Name} is lost; its job has stopped, and waits for the lock again");
+
+    private static readonly Action<ILogger, string, Exception?> _logStop = LoggerMessage.Define<string>(
+        LogLevel.Information, default, "the job of the lock {Name} was told to stop, and has ended with an exception");
+
+    private ILogger _log = NullLogger.Instance;
+
     /// <summary>
     /// The work. When it returns, this instance is done, and another one begins. An exception is treated as in every
-    /// <see cref="BackgroundService"/>: by default, it stops the program.
+    /// <see cref="BackgroundService"/>: by default, it stops the program. After the work was told to stop, an
+    /// exception is only logged.
     /// </summary>
     /// <param name="held">The lock. Pass its token to the systems that must not hear from two instances.</param>
     /// <param name="stoppingToken">
@@ -35,25 +45,43 @@ public abstract class SingleInstanceService(Clerk clerk, string name, TimeSpan? 
     /// <inheritdoc/>
     protected sealed override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        while (true)
+        try
         {
-            var held = await LockAsync(stoppingToken);
-            await using (held)
+            // The host may have disposed the factory when the job ends.
+            _log = clerk.Platform.Logging.CreateLogger<SingleInstanceService>();
+            while (!stoppingToken.IsCancellationRequested)
             {
-                using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, held.Lost);
-                try
-                {
-                    await ExecuteAsync(held, stop.Token);
-                }
-                catch (Exception end) when (!held.IsHeld && (end is OperationCanceledException or ClerkException))
-                {
-                    // It has stopped because the lock is lost.
-                }
-
-                if (held.IsHeld)
+                await using var held = await LockAsync(stoppingToken);
+                if (await TryFinishAsync(held, stoppingToken))
                     return;
             }
         }
+        catch (Exception end) when (stoppingToken.IsCancellationRequested)
+        {
+            // Each library has its own exception for a canceled call, so the type says nothing.
+            if (end is not OperationCanceledException)
+                _logStop(_log, name, end);
+        }
+    }
+
+    /// <returns><see langword="false"/> if the lock was lost.</returns>
+    private async Task<bool> TryFinishAsync(ClerkLock held, CancellationToken stoppingToken)
+    {
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(stoppingToken, held.Lost);
+        Exception? failure = null;
+        try
+        {
+            await ExecuteAsync(held, stop.Token);
+            if (held.IsHeld || stoppingToken.IsCancellationRequested)
+                return true;
+        }
+        catch (Exception end) when (!held.IsHeld && !stoppingToken.IsCancellationRequested)
+        {
+            failure = end is OperationCanceledException ? null : end;
+        }
+
+        _logLoss(_log, name, failure);
+        return false;
     }
 
     private async Task<ClerkLock> LockAsync(CancellationToken stoppingToken)
@@ -67,8 +95,7 @@ public abstract class SingleInstanceService(Clerk clerk, string name, TimeSpan? 
             }
             catch (ClerkException failure)
             {
-                var log = clerk.Platform.Logging.CreateLogger<SingleInstanceService>();
-                _logRetry(log, name, pause.TotalSeconds, failure.Message, null);
+                _logRetry(_log, name, pause.TotalSeconds, failure.Message, null);
             }
 
             await Task.Delay(pause, clerk.Time, stoppingToken);

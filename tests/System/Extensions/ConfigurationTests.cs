@@ -1,4 +1,7 @@
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Time.Testing;
 using RaftKv.Client;
 using RaftKv.Extensions;
 using RaftKv.Scenarios.Node;
@@ -128,6 +131,46 @@ public sealed class ConfigurationTests(LocalNode node) : IClassFixture<LocalNode
         await node.Clerk.PutAsync("elsewhere", "later");
 
         await Eventually.HoldsAsync("the new value", () => root["Color"] == "new");
+    }
+
+    [Fact]
+    public async Task The_newest_spelling_of_a_setting_wins()
+    {
+        using var settings = new ConfigurationManager();
+        settings.AddRaftKv(node.Address, "spelt/");
+        foreach (var spelling in (string[])["banner/text", "Banner:Text", "Banner/Text", "banner/text"])
+        {
+            var changed = NextReload(settings);
+            await node.Clerk.PutAsync($"spelt/{spelling}", spelling);
+            await changed;
+            Assert.Equal(spelling, settings["Banner:Text"]);
+        }
+    }
+
+    [Fact]
+    public async Task The_log_of_the_host_tells_when_reloading_stops_and_when_it_works_again()
+    {
+        var log = new FakeLogger();
+        var clock = new FakeTimeProvider();
+        // The first read must need no retry, because the clock stands still.
+        await node.Clerk.PutAsync("logged/a", "1");
+        using var settings = new ConfigurationManager();
+        settings.AddRaftKv(RaftKvClient.Options(node.Address) with { Time = clock }, "logged/");
+        using var services = new ServiceCollection().AddSingleton<IConfiguration>(settings)
+            .AddSingleton<ILoggerFactory>(log).AddRaftKv(node.Address).BuildServiceProvider();
+        _ = services.GetRequiredService<Clerk>();
+
+        await node.StopAsync();
+        await LogsAsync("cannot reload the settings 'logged/'", step: TimeSpan.FromSeconds(10));
+        node.Start();
+        await LogsAsync("the settings 'logged/' reload again", step: TimeSpan.FromMilliseconds(10));
+        Assert.Equal(2, log.Lines.Count);
+
+        Task LogsAsync(string text, TimeSpan step) => Eventually.HoldsAsync(text, () =>
+        {
+            clock.Advance(step);
+            return log.Lines.Exists(line => line.StartsWith(text, StringComparison.Ordinal));
+        });
     }
 
     private static Task NextReload(IConfigurationRoot root)

@@ -58,12 +58,16 @@ public sealed class ServiceTests(LocalNode node) : IClassFixture<LocalNode>
     public async Task The_health_check_fails_while_the_store_does_not_answer()
     {
         var services = new ServiceCollection().AddLogging().AddRaftKv(node.Address);
-        services.AddHealthChecks().AddRaftKv(timeout: TimeSpan.FromSeconds(2));
+        services.AddHealthChecks().AddRaftKv(timeout: TimeSpan.FromSeconds(2))
+            .AddRaftKv("optional", TimeSpan.FromSeconds(2), HealthStatus.Degraded, tags: ["ready"]);
         await using var provider = services.BuildServiceProvider();
         var health = provider.GetRequiredService<HealthCheckService>();
         await Eventually.EqualsAsync(HealthStatus.Healthy, async () => (await health.CheckHealthAsync()).Status);
         await node.StopAsync();
-        var failed = (await health.CheckHealthAsync()).Entries["raftkv"];
+        var entries = (await health.CheckHealthAsync()).Entries;
+        Assert.Equal(HealthStatus.Degraded, entries["optional"].Status);
+        Assert.Equal(["ready"], entries["optional"].Tags);
+        var failed = entries["raftkv"];
         Assert.Equal(HealthStatus.Unhealthy, failed.Status);
         Assert.Contains(node.Address, failed.Description, StringComparison.Ordinal);
         node.Start();
