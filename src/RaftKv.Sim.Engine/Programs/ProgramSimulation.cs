@@ -282,6 +282,10 @@ internal sealed class ProgramSimulation
                 + "it has scheduled may not be due yet. --faults all,-clocks makes no jumps.");
         if (!servers.KeepsFailing)
             Unsupported.Hint("if the system needs longer to recover, use WithRecovery or --recovery.");
+        if (servers.AllKeptRunning)
+            Unsupported.Hint(
+                "an overload can outlast the faults, for example in a retry storm. Look in the trace for requests that "
+                + "still time out and are retried after the repair.");
     }
 
     /// <summary>Checks a history that the client has written to its disk.</summary>

@@ -102,13 +102,15 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     [ProgramFact]
-    public void A_failure_of_progress_shows_the_most_repeated_error_since_the_repair_in_place_of_advice()
+    public void A_failure_of_progress_shows_the_most_repeated_error_since_the_repair_in_place_of_advice_to_wait()
     {
         var notes = NotesOfLateClient(Alone("complains", "1000"));
 
-        Assert.Matches(
-            "^node1 has logged this 60 times since the repair, .* order 60: the channel is closed$",
-            Assert.Single(notes));
+        Assert.Collection(
+            notes,
+            note => Assert.Matches(
+                "^node1 has logged this 60 times since the repair, .* order 60: the channel is closed$", note),
+            note => Assert.Matches("^an overload can outlast the faults", note));
     }
 
     [ProgramFact]

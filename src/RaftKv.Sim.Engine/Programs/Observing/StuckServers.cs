@@ -22,6 +22,9 @@ internal sealed class StuckServers
     public bool KeepsFailing => _servers.Exists(server => server.Errors.MostRepeated() is { Count: > 1 } error
         && error.LastTicks > (_repairTicks + _scheduler.NowTicks) / 2);
 
+    /// <summary>True if no server is down, or has restarted since the repair.</summary>
+    public bool AllKeptRunning => _servers.TrueForAll(server => EndOf(server) is null);
+
     /// <summary>Names the servers that have ended, and then each server's most repeated error.</summary>
     public IEnumerable<string> Describe() => _servers.Select(EndOf).Concat(_servers.Select(ErrorOf)).OfType<string>();
 
