@@ -1,6 +1,5 @@
 using System.Net;
 using RaftKv.Node.Commands;
-using RaftKv.Scenarios.Etcd.Comparison;
 using RaftKv.Scenarios.Node;
 using Xunit;
 
