@@ -16,6 +16,19 @@ public abstract class Scenario
     /// </summary>
     public string? CommandPrefix { get; init; }
 
+    /// <summary>
+    /// The real CPU time after which a single event fails its seed. Code between events gets ten times as long. Null:
+    /// both get five minutes, or 30 seconds once the command's time limit is over.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The time is not positive.</exception>
+    public TimeSpan? CpuLimit
+    {
+        get => Watchdog.CpuLimit;
+        init => Watchdog = Watchdog with { CpuLimit = value };
+    }
+
+    internal virtual Watchdog Watchdog { get; init; } = new() { LimitSetting = "Scenario.CpuLimit" };
+
     /// <summary>The name in schedule files.</summary>
     internal virtual string Name => GetType().Name;
 
@@ -101,29 +114,53 @@ public abstract class Scenario
         },
     };
 
-    /// <summary>Runs a schedule on the current thread. The arguments are those of <see cref="Schedule.Run"/>.</summary>
+    /// <summary>Runs a schedule. The arguments are those of <see cref="Schedule.Run"/>.</summary>
     internal virtual SeedResult Execute(
         Schedule schedule, TextWriter? trace, EscapeDetector? escapes, bool recordsIncidents, Action<SimWorld>? prepare)
     {
         var run = new ScenarioRun(schedule, trace is not null, recordsIncidents, escapes);
-        prepare?.Invoke(run.World);
+        var scheduler = run.World.Scheduler;
         try
         {
-            Play(run, schedule.Settings);
-            run.CheckThatItRan();
+            if (schedule.IsWatched)
+                Watchdog.Run(schedule.Name, () => RunPlace.Of(schedule, scheduler), PlayHere);
+            else
+                PlayHere();
         }
-        catch (Exception failure)
+        catch (StuckException stuck)
         {
-            run.World.Scheduler.Fail(null, failure);
+            // If the event ends after all, so does its thread.
+            scheduler.Watch = () => scheduler.Fail(null, stuck);
+            throw;
+        }
+        finally
+        {
+            escapes?.Adopt();
+            if (trace is not null)
+            {
+                trace.WriteLine(Vocabulary.TraceLegend);
+                run.World.Trace.WriteTo(trace);
+            }
         }
 
-        if (trace is not null)
-        {
-            trace.WriteLine(Vocabulary.TraceLegend);
-            run.World.Trace.WriteTo(trace);
-        }
-
+        scheduler.Adopt();
         return run.Result();
+
+        void PlayHere()
+        {
+            scheduler.Adopt();
+            escapes?.Adopt();
+            prepare?.Invoke(run.World);
+            try
+            {
+                Play(run, schedule.Settings);
+                run.CheckThatItRan();
+            }
+            catch (Exception failure)
+            {
+                scheduler.Fail(null, failure);
+            }
+        }
     }
 
     internal abstract void Play(ScenarioRun run, ScenarioSettings settings);

@@ -34,6 +34,10 @@ public static class CodeProbes
         }
     }
 
+    /// <summary>Returns code that continues this thread's recording, if there is one.</summary>
+    internal static Action ForAnotherThread(Action code) =>
+        _reached is { } reached ? () => Record(reached, code) : code;
+
     /// <summary>
     /// Copies an assembly, with a probe at the first statement of each method and of each branch. Branches that report
     /// a broken invariant get none.

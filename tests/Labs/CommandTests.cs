@@ -123,22 +123,14 @@ public sealed class CommandTests
     [Fact]
     public void An_endless_loop_is_reported_with_its_event_and_its_seed()
     {
-        using var release = new CancellationTokenSource();
-        using var watchdog = new Watchdog { Limit = TimeSpan.FromMilliseconds(200) };
-        var call = new Call(Seed: 7, TimeSpan.FromSeconds(1), Id: 2, "handles its timer", "election", From: null);
-        var token = release.Token;
+        const string Release = "Labs.Tests.EndsTheLoop";
+        var loop = $"while (AppContext.GetData(\"{Release}\") is null) {{ }}";
 
-        var stuck = watchdog.Run(() =>
-        {
-            watchdog.Begins(call);
-            while (!token.IsCancellationRequested)
-                Thread.SpinWait(100);
-        });
-        release.Cancel();
+        var result = Student.Edit((Election, Election + loop)).Judge("1.1", seeds: 1);
+        AppContext.SetData(Release, true);
 
-        Assert.Same(call, stuck);
-        Assert.Contains("endless loop.\nThe event: n2 handles its timer election", Watchdog.Describe(call),
-            StringComparison.Ordinal);
+        Assert.Matches(
+            @"endless loop.\nThe event: n\d handles its timer election\n.* of seed 1\)", result.Findings[0].Violation);
     }
 
     [Theory]

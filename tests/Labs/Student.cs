@@ -49,11 +49,8 @@ internal static class Student
     }
 
     /// <summary>Runs one stage, up to its first failure.</summary>
-    public static StageResult Judge(this Solution solution, string stage, int seeds)
-    {
-        using var watchdog = new Watchdog();
-        return new Grader(solution, _ => $"1..{seeds}", watchdog).Judge(Stages.Named(stage), stopsAtFailure: true);
-    }
+    public static StageResult Judge(this Solution solution, string stage, int seeds) =>
+        new Grader(solution, _ => $"1..{seeds}").Judge(Stages.Named(stage), stopsAtFailure: true);
 
     public static (int ExitCode, string Output) Run(this Solution solution, params string[] arguments)
     {

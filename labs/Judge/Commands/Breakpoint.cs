@@ -17,12 +17,10 @@ internal static class Breakpoint
         Stage stage, Solution solution, string run, double? at, TextWriter output, Action<Call>? stop = null)
     {
         // A run repeats exactly, so a first pass can find the number of the call.
-        using var watchdog = new Watchdog();
         var times = new List<double>();
-        var recorder = new Observer(call => times.Add(call.At.TotalSeconds), watchdog);
+        var recorder = new Observer(call => times.Add(call.At.TotalSeconds));
         var printed = new StringWriter();
-        var exitCode = ExitCode.Failed;
-        watchdog.Run(() => exitCode = Replay(recorder, printed));
+        var exitCode = Replay(recorder, LabScenario.CallLimit, printed);
         var number = at is null ? times.Count - 1 : times.FindIndex(time => time >= at);
         if (number < 0 || (at is null && exitCode == ExitCode.Passed))
         {
@@ -32,10 +30,12 @@ internal static class Breakpoint
         }
 
         stop ??= call => StopInDebugger(call, output);
-        return Replay(new Observer(StopIfDue, null), output);
+        // This pass waits for the student.
+        return Replay(new Observer(StopIfDue), TimeSpan.MaxValue, output);
 
-        int Replay(ICallObserver observer, TextWriter writer) =>
-            new LabScenario(stage, solution, observer).RunCommandLine(["replay", run], writer, writer);
+        int Replay(ICallObserver observer, TimeSpan limit, TextWriter writer) =>
+            new LabScenario(stage, solution, observer) { CpuLimit = limit }
+                .RunCommandLine(["replay", run], writer, writer);
 
         void StopIfDue(Call call)
         {
@@ -56,14 +56,12 @@ internal static class Breakpoint
         Debugger.Break();
     }
 
-    private sealed class Observer(Action<Call> begins, ICallObserver? next) : ICallObserver
+    private sealed class Observer(Action<Call> begins) : ICallObserver
     {
-        public void Begins(Call call)
-        {
-            begins(call);
-            next?.Begins(call);
-        }
+        public void Begins(Call call) => begins(call);
 
-        public void Ends() => next?.Ends();
+        public void Ends()
+        {
+        }
     }
 }

@@ -4,7 +4,7 @@ using Labs.Simulation;
 namespace Labs.Commands;
 
 /// <summary>Reduces the first failed run of a stage, draws it, and tells the student about it.</summary>
-internal sealed class Explanation(Stage stage, LabScenario scenario, Watchdog watchdog, TextWriter output)
+internal sealed class Explanation(Stage stage, LabScenario scenario, OpenCalls calls, TextWriter output)
 {
     private const string SecondsToReduce = "8";
     private const int MostShownIncidents = 12;
@@ -38,15 +38,15 @@ internal sealed class Explanation(Stage stage, LabScenario scenario, Watchdog wa
         var page = $"failures/stage-{stage.Id}-seed-{seed}.html";
         var schedule = Path.ChangeExtension(page, ".json");
         var printed = new StringWriter();
-        var exitCode = ExitCode.Undecided;
         var hasFaults = stage.Script is null;
         output.WriteLine();
         if (hasFaults)
             output.WriteLine($"Looking for the smallest run that breaks this rule, for up to {SecondsToReduce} s ...");
         string[] report = ["report", $"{seed}", "--output", page, "--time-limit", hasFaults ? SecondsToReduce : "1"];
-        if (watchdog.Run(() => exitCode = scenario.RunCommandLine(report, printed, printed)) is { } stuck)
+        var exitCode = scenario.RunCommandLine(report, printed, printed);
+        if (calls.Stuck is { } stuck)
         {
-            output.WriteLine(Watchdog.Describe(stuck));
+            output.WriteLine(OpenCalls.Describe(stuck));
         }
         else if (exitCode == ExitCode.Passed)
         {

@@ -7,13 +7,14 @@ namespace Labs.Commands;
 /// <summary>Runs the stages in order, up to the first that fails.</summary>
 /// <param name="solution">The student's code.</param>
 /// <param name="seedsOf">Returns the seeds of a stage with random faults.</param>
-/// <param name="watchdog">Notices an endless loop.</param>
-internal sealed class Grader(Solution solution, Func<Stage, string> seedsOf, Watchdog watchdog)
+internal sealed class Grader(Solution solution, Func<Stage, string> seedsOf)
 {
     private const string CalmSeeds = "1..3";
 
     private static readonly JsonSerializerOptions _json =
         new(JsonSerializerDefaults.Web) { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
+
+    private readonly OpenCalls _calls = new();
 
     /// <returns>The exit code.</returns>
     public int Run(Stage last, bool isJson, TextWriter output)
@@ -30,7 +31,7 @@ internal sealed class Grader(Solution solution, Func<Stage, string> seedsOf, Wat
             var count = stage.Script is null && result.IsPassed ? $" ({result.Seeds} seeds)" : "";
             text.WriteLine($"  {stage.Id,-4} {result.Verdict,-7} {stage.Title}{count}");
             if (!result.IsPassed && !isJson)
-                new Explanation(stage, ScenarioOf(stage), watchdog, output).Print(result);
+                new Explanation(stage, ScenarioOf(stage), _calls, output).Print(result);
             if (result.IsPassed && stage.Script is null)
                 passedLabs = stage.Lab;
             if (!result.IsPassed || stage == last)
@@ -56,9 +57,9 @@ internal sealed class Grader(Solution solution, Func<Stage, string> seedsOf, Wat
         string[] sweep = stage.Script is null ? ["--seeds", seedsOf(stage)] : ["--seeds", CalmSeeds, "--jobs", "1"];
         var printed = new StringWriter();
         string[] arguments = ["sweep", "--reports", "0", "--json", .. sweep, .. stop];
-        var stuck = watchdog.Run(() => ScenarioOf(stage).RunCommandLine(arguments, printed, printed));
-        if (stuck is not null)
-            return StageResult.Unfinished(stage, new Finding(stuck.Seed, Watchdog.Describe(stuck)));
+        ScenarioOf(stage).RunCommandLine(arguments, printed, printed);
+        if (_calls.Stuck is { } stuck)
+            return StageResult.Unfinished(stage, new Finding(stuck.Seed, OpenCalls.Describe(stuck)));
         var lastLine = printed.ToString().TrimEnd().Split('\n')[^1];
         if (!lastLine.StartsWith('{'))
             throw new InvalidOperationException($"The simulator gave no result: {printed}");
@@ -66,7 +67,7 @@ internal sealed class Grader(Solution solution, Func<Stage, string> seedsOf, Wat
     }
 
     private LabScenario ScenarioOf(Stage stage) =>
-        new(stage, solution, watchdog) { CommandPrefix = LabCommand.PrefixOf(stage) };
+        new(stage, solution, _calls) { CommandPrefix = LabCommand.PrefixOf(stage), CpuLimit = LabScenario.CallLimit };
 }
 
 /// <summary>The result of a stage, as <c>--json</c> prints it.</summary>

@@ -58,11 +58,15 @@ public static class LabCommand
 
     private static int RunSimulator(Stage stage, Solution solution, string[] arguments, TextWriter output)
     {
-        using var watchdog = new Watchdog();
-        var scenario = new LabScenario(stage, solution, watchdog) { CommandPrefix = PrefixOf(stage) };
-        var exitCode = ExitCode.Failed;
-        if (watchdog.Run(() => exitCode = scenario.RunCommandLine(arguments, output, output)) is { } stuck)
-            output.WriteLine(Watchdog.Describe(stuck));
+        var calls = new OpenCalls();
+        var scenario = new LabScenario(stage, solution, calls)
+        {
+            CommandPrefix = PrefixOf(stage),
+            CpuLimit = LabScenario.CallLimit,
+        };
+        var exitCode = scenario.RunCommandLine(arguments, output, output);
+        if (calls.Stuck is { } stuck && !arguments.Contains("--json"))
+            output.WriteLine($"The event: {stuck}");
         return exitCode;
     }
 
@@ -78,8 +82,7 @@ public static class LabCommand
         };
         if (seeds is null)
             return Explain(output, $"Cannot read '{string.Join(' ', options)}'. Seeds are a range such as 1..1000.");
-        using var watchdog = new Watchdog();
-        return new Grader(solution, seeds, watchdog).Run(last, isJson, output);
+        return new Grader(solution, seeds).Run(last, isJson, output);
     }
 
     private static bool IsRange(string text) => text.Split("..") is [var first, var last]

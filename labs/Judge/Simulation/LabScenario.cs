@@ -6,6 +6,9 @@ namespace Labs.Simulation;
 /// <summary>A stage of a lab as a scenario of the simulator, which gives it sweeps, reduction and pictures.</summary>
 internal sealed class LabScenario(Stage stage, Solution solution, ICallObserver observer) : Scenario<LabSettings>
 {
+    /// <summary>The CPU time that a call of the student's code may take.</summary>
+    public static readonly TimeSpan CallLimit = TimeSpan.FromSeconds(4);
+
     protected override IEnumerable<Func<LabSettings, LabSettings>> Simplifications =>
     [
         settings => settings.IsCalm ? settings : settings with { Servers = 3 },

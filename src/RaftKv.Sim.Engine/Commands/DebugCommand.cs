@@ -16,6 +16,8 @@ internal static class DebugCommand
         var at = NumberOption.Seconds(
             "--at", "The time of the first stop. Default: the start, or with --psql the end.", least: 0,
             most: LatestSeconds);
+        var firstEvent = NumberOption.Count(
+            "--event", "Stop just before the event with this number. A stuck seed names it.", 0, long.MaxValue);
         var psql = new Option<bool>("--psql")
         {
             Description = "For programs: stop without a debugger, and print the command that opens their PostgreSQL.",
@@ -24,7 +26,7 @@ internal static class DebugCommand
             "debug",
             "Stop a run, and look at its servers, disks and messages. For programs: wait for a .NET debugger.")
         {
-            run, at, psql,
+            run, at, firstEvent, psql,
         };
         command.SetAction(parsed =>
         {
@@ -38,12 +40,17 @@ internal static class DebugCommand
                 return ExitCode.WrongUsage;
             }
 
+            if (programs is not null && parsed.GetResult(firstEvent) is not null)
+            {
+                parsed.InvocationConfiguration.Error.WriteLine("--event: compiled programs stop only with --at.");
+                return ExitCode.WrongUsage;
+            }
+
             var stopsAtEnd = usesPsql && parsed.GetResult(at) is null;
             var from = TimeSpan.FromSeconds(stopsAtEnd ? LatestSeconds : parsed.GetValue(at));
             var result = programs switch
             {
-                null => schedule.Run(
-                    TextWriter.Null, prepare: world => new Debugger(world, from, Console.In, output).Attach()),
+                null => StopInWorld(schedule, from, parsed.GetValue(firstEvent), output),
                 _ when usesPsql => StopForPsql(WorkerProcess.Of(programs), schedule, from, output),
                 _ => StopInDebugger(WorkerProcess.Of(programs), schedule, from, output),
             };
@@ -52,6 +59,11 @@ internal static class DebugCommand
         });
         return command;
     }
+
+    /// <summary>The run has no watchdog, because it waits for its user.</summary>
+    private static SeedResult StopInWorld(Schedule schedule, TimeSpan at, long firstEvent, TextWriter output) =>
+        (schedule with { IsWatched = false }).Run(
+            TextWriter.Null, prepare: world => new Debugger(world, at, Console.In, output, firstEvent).Attach());
 
     private static SeedResult StopForPsql(WorkerProcess worker, Schedule schedule, TimeSpan at, TextWriter output) =>
         worker.Run(schedule, new Breakpoint(at, ticks =>

@@ -25,7 +25,8 @@ internal static class MergeCommand
                     file => file == "-" ? Lines(Console.In) : File.ReadLines(file));
                 var merged = SweepResult.Merge([.. SweepResult.In(lines)]);
                 return SweepReport.Print(
-                    merged, parsed.GetValue(json), configuration.Output, seed => $"{scenario.Command} replay {seed}",
+                    merged, parsed.GetValue(json), configuration.Output,
+                    finding => StuckReport.CommandOf(scenario, $"{finding.Seed}", finding.StuckEvent),
                     situations: parsed.GetValue(situations) ? SituationDetail.List : SituationDetail.Number);
             }
             catch (Exception problem) when (problem is IOException or InvalidDataException or JsonException

@@ -30,9 +30,19 @@ internal static class MinimizeCommand
         output.WriteLine($"{schedule.Name} fails: {minimizer.Failure.Violation}");
         var total = minimizer.Smallest.Plan!.Count;
         output.WriteLine($"{SweepReport.Count(total, "incident")} at first");
-        using (var interruption = new Interruption())
-        using (new ProgressBar(output, _ => ProgressOf(minimizer, total)))
+        try
+        {
+            using var interruption = new Interruption();
+            using var bar = new ProgressBar(output, _ => ProgressOf(minimizer, total));
             minimizer.Run(mustStop: () => interruption.HasOccurred);
+        }
+        catch (StuckException)
+        {
+            ScheduleFile.Of(minimizer.Smallest, minimizer.Failure, []).Write(path);
+            output.WriteLine($"{argument} has the smallest schedule so far. A smaller one is stuck:");
+            throw;
+        }
+
         var needed = SweepReport.Count(minimizer.Smallest.Plan!.Count, "incident");
         output.WriteLine($"\r{needed} left after {minimizer.Runs} runs ");
         if (minimizer.WasStopped)

@@ -23,7 +23,18 @@ internal static class ReplayCommand
             var schedule = ScheduleArgument.Of(parsed, run, until);
             foreach (var line in parsed.GetValue(settings) ? schedule.Settings.Describe() : [])
                 output.WriteLine(line);
-            var result = schedule.Run(parsed.GetValue(trace) ? output : null, escapes);
+            SeedResult result;
+            try
+            {
+                result = schedule.Run(parsed.GetValue(trace) ? output : null, escapes);
+            }
+            catch (StuckException stuck) when (parsed.GetValue(json))
+            {
+                var exitCode = StuckReport.Print(stuck, parsed, output);
+                output.WriteLine(Json(stuck.ResultOf(schedule.Seed)));
+                return exitCode;
+            }
+
             if (result.Exception is { } exception)
                 parsed.InvocationConfiguration.Error.WriteLine(exception);
             var verdict = ScenarioCommandLine.Paint(output, $"{result.Verdict}".ToLowerInvariant(), result.Verdict);

@@ -57,12 +57,24 @@ internal static class ScenarioCommandLine
             _ => Tone.Undecided,
         });
 
-    private static int Invoke(ParseResult parsed, TextWriter output, TextWriter error)
+    private static int InvokeUntilStuck(ParseResult parsed, TextWriter output, TextWriter error)
     {
         try
         {
             return parsed.Invoke(
                 new InvocationConfiguration { Output = output, Error = error, EnableDefaultExceptionHandler = false });
+        }
+        catch (StuckException stuck)
+        {
+            return StuckReport.Print(stuck, parsed, output);
+        }
+    }
+
+    private static int Invoke(ParseResult parsed, TextWriter output, TextWriter error)
+    {
+        try
+        {
+            return InvokeUntilStuck(parsed, output, error);
         }
         catch (Exception problem)
             when (problem is IOException or UnauthorizedAccessException or ArgumentException { ParamName: "path" })

@@ -50,9 +50,8 @@ internal static class ScheduleArgument
             return;
         output.WriteLine($"The file records a violation of '{schedule.RecordedViolation}'. "
             + "The code has changed since then, or another build wrote the file.");
-        if (schedule.Scenario is ProgramScenario)
-            output.WriteLine("This pass does not show that the bug is fixed: after any change of a program, the saved "
-                + "faults hit other moments. Check a fix with a sweep of many seeds.");
+        output.WriteLine("This pass does not show that the bug is fixed: after any change of a program, the saved "
+            + "faults hit other moments. Check a fix with a sweep of many seeds.");
     }
 
     private static Schedule? Parse(ArgumentResult result, Scenario scenario)

@@ -37,6 +37,7 @@ internal sealed class Sweep(
     private ulong _begun;
     private ulong _ended;
     private TimeSpan _cpuElsewhere;
+    private bool _hasStuckSeed;
     private ExceptionDispatchInfo? _problem;
 
     /// <summary>Says which seeds of the range run; the others are skipped.</summary>
@@ -86,8 +87,11 @@ internal sealed class Sweep(
         Shard = _shard,
         Findings =
         [
-            .. NotPassed.Select(result =>
-                new SweepResult.Finding(result.Seed, result.Verdict, result.Violation) { Stack = result.Stack }),
+            .. NotPassed.Select(result => new SweepResult.Finding(result.Seed, result.Verdict, result.Violation)
+            {
+                Stack = result.Stack,
+                StuckEvent = result.StuckAt?.Event,
+            }),
         ],
     };
 
@@ -119,7 +123,8 @@ internal sealed class Sweep(
     /// <summary>Runs all seeds, and calls <paramref name="progress"/> a few times a second.</summary>
     public void Run(Action<Sweep>? progress)
     {
-        var workers = Enumerable.Range(0, jobs).Select(_ => new Thread(Work, maxStackSize: 16 * 1024 * 1024)).ToArray();
+        using var deadline = new CommandDeadline(timeLimit);
+        var workers = Enumerable.Range(0, jobs).Select(_ => new Thread(Work)).ToArray();
         foreach (var worker in workers)
             worker.Start();
         foreach (var worker in workers)
@@ -171,6 +176,10 @@ internal sealed class Sweep(
         {
             return runner.Run(seed);
         }
+        catch (StuckException stuck)
+        {
+            return stuck.ResultOf(seed);
+        }
         catch (Exception failure)
         {
             // A bug in the simulator itself also fails the seed, so that the report names the seed.
@@ -181,14 +190,17 @@ internal sealed class Sweep(
     private ulong? TakeSeed()
     {
         lock (_lock)
-            return _begun < _shard.SeedsIn(range) && Wall < timeLimit && !IsInterrupted && Failed < stopAfter
-                ? _shard.Seed(range, _begun++)
-                : null;
+        {
+            // Each stuck seed keeps a processor busy until the process ends.
+            var isOver = Wall >= timeLimit || IsInterrupted || Failed >= stopAfter || _hasStuckSeed;
+            return isOver || _begun >= _shard.SeedsIn(range) ? null : _shard.Seed(range, _begun++);
+        }
     }
 
     private void Add(SeedResult result)
     {
         Finished++;
+        _hasStuckSeed |= result.StuckAt is not null;
         Events += result.Events;
         Operations += result.Operations;
         UnknownOperations += result.UnknownOperations;

@@ -156,12 +156,16 @@ internal static class SweepCommand
         var situations = listsSituations ? SituationDetail.List : usual;
         return SweepReport.Print(sweep.Result, json, output, ReplayCommand, Explain, situations);
 
-        string ReplayCommand(ulong seed) =>
-            $"{scheduleOf(seed).Scenario.Command} replay {(replaysFromFiles ? FileOf(seed) : seed)}";
+        string ReplayCommand(SweepResult.Finding finding)
+        {
+            var run = replaysFromFiles ? FileOf(finding.Seed) : $"{finding.Seed}";
+            return StuckReport.CommandOf(scheduleOf(finding.Seed).Scenario, run, finding.StuckEvent);
+        }
 
         void Explain()
         {
-            foreach (var result in sweep.NotPassed.Where(result => result.Verdict == SeedVerdict.Failed).Take(reports))
+            var failures = sweep.NotPassed.Where(result => result is { Verdict: SeedVerdict.Failed, StuckAt: null });
+            foreach (var result in failures.Take(reports))
             {
                 var (schedule, page) = (scheduleOf(result.Seed), FailureReport.PageOf(result.Seed));
                 using var escapes = new EscapeDetector();

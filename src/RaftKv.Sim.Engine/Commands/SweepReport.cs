@@ -9,8 +9,8 @@ internal static partial class SweepReport
     /// <summary>Prints the failures, the figures and the verdict, and on request the result as JSON.</summary>
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static int Print(
-        SweepResult result, bool json, TextWriter output, Func<ulong, string> replayCommand, Action? explain = null,
-        SituationDetail situations = SituationDetail.Number)
+        SweepResult result, bool json, TextWriter output, Func<SweepResult.Finding, string> replayCommand,
+        Action? explain = null, SituationDetail situations = SituationDetail.Number)
     {
         HashSet<string> stacks = [];
         foreach (var finding in result.Findings)
@@ -20,7 +20,7 @@ internal static partial class SweepReport
             // One bug often fails many seeds.
             if (finding.Stack is { } stack && stacks.Add(stack))
                 output.WriteLine(stack);
-            output.WriteLine($"  {replayCommand(finding.Seed)}");
+            output.WriteLine($"  {replayCommand(finding)}");
         }
 
         try

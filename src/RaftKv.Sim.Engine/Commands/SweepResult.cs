@@ -147,5 +147,9 @@ internal sealed record SweepResult
         /// <inheritdoc cref="SeedResult.Stack"/>
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
         public string? Stack { get; init; }
+
+        /// <summary>The number of the event that did not end; null: all did.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public long? StuckEvent { get; init; }
     }
 }

@@ -4,7 +4,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Debugging;
 
 /// <summary>Stops a run and shows the state of its world on request.</summary>
-internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, TextWriter output)
+internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, TextWriter output, long firstEvent = 0)
 {
     private const string Help = """
         (Enter)        continue to the next trace line
@@ -19,7 +19,7 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
         run, quit      continue to the end
         """;
 
-    private Func<bool> _stops = () => world.Now >= from;
+    private Func<bool> _stops = () => world.Now >= from && world.Scheduler.EventCount >= firstEvent;
     private int _shown;
 
     /// <summary>Connects the debugger to its world.</summary>

@@ -190,7 +190,7 @@ internal sealed class ProgramProcess
         }
         catch (ThreadAbortException)
         {
-            Scheduler.Fail(Loop, Watchdog.Accept());
+            Scheduler.Fail(Loop, ProgramWatchdog.Accept());
         }
         catch (Exception failure)
         {

@@ -38,6 +38,7 @@ internal static class FailureReport
         Func<bool>? isInterrupted = null)
     {
         var time = new ReportTime(timeLimit ?? DefaultTimeLimit, isInterrupted);
+        using var deadline = new CommandDeadline(timeLimit ?? DefaultTimeLimit);
         if (Minimizer.Of(schedule, escapes) is not { } minimizer)
             return false;
         ScheduleFile.RequireWritable(page);

@@ -2,7 +2,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
 
-/// <summary>Runs schedules on the current thread.</summary>
+/// <summary>Runs schedules in this process.</summary>
 /// <param name="scheduleOf">Returns the schedule of a seed or a variant.</param>
 internal sealed class LocalRunner(Func<ulong, Schedule> scheduleOf) : ISeedRunner
 {

@@ -16,6 +16,9 @@ internal sealed record Schedule(
     /// <summary>Another future, which begins in the middle of the run; null: none.</summary>
     public Branch? Branch { get; init; }
 
+    /// <summary>Whether the run has a <see cref="Watchdog"/>. If not, it stays on the caller's thread.</summary>
+    public bool IsWatched { get; init; } = true;
+
     /// <summary>The property that the run violated when its file was written; empty: none.</summary>
     public string RecordedViolation { get; init; } = "";
 
@@ -35,6 +38,7 @@ internal sealed record Schedule(
     /// <param name="prepare">
     /// Called with the empty world, unless it is a world of compiled programs: that is in another process.
     /// </param>
+    /// <exception cref="StuckException">An event does not end.</exception>
     public SeedResult Run(
         TextWriter? trace = null, EscapeDetector? escapes = null, bool recordsIncidents = false,
         Action<SimWorld>? prepare = null) => Scenario.Execute(this, trace, escapes, recordsIncidents, prepare);

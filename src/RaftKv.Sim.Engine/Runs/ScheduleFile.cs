@@ -9,7 +9,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
 
-/// <summary>A schedule as a JSON file. People can read it, and regression tests can use it.</summary>
+/// <summary>A schedule as a JSON file. People can read and edit it.</summary>
 internal sealed record ScheduleFile
 {
     private const string ThisFormat = "raftkv-schedule-2";

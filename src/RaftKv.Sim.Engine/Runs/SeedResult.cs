@@ -44,6 +44,10 @@ internal sealed record SeedResult
     /// <summary>The time of the violation; null if there was none, or if it was found after the run.</summary>
     public long? FailedAtTicks { get; init; }
 
+    /// <summary>Where the <see cref="Watchdog"/> has given the run up; null: it has ended.</summary>
+    [JsonIgnore]
+    public RunPlace? StuckAt { get; init; }
+
     /// <summary>A hash of all events. A seed has the same hash on every machine.</summary>
     public required UInt128 TraceHash { get; init; }
 

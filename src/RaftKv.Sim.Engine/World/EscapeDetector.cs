@@ -46,6 +46,13 @@ public sealed class EscapeDetector : EventListener
     }
 
 #pragma warning disable RS0030 // This class watches real threads.
+    /// <summary>Watches the current thread from now on.</summary>
+    internal void Adopt()
+    {
+        _thread = Environment.CurrentManagedThreadId;
+        _escape = null;
+    }
+
     /// <inheritdoc/>
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {

@@ -46,7 +46,8 @@ internal sealed class Trace
     {
         if (_dropped > 0)
             writer.WriteLine(string.Create(CultureInfo.InvariantCulture, $"The first {_dropped} lines are not kept."));
-        foreach (var line in Lines)
+        // A stuck run may still add lines.
+        foreach (var line in _lines?.ToArray() ?? [])
             writer.WriteLine(line);
     }
 

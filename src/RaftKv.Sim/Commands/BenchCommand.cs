@@ -41,7 +41,7 @@ internal static class BenchCommand
         for (var round = 0; round < rounds; round++)
         {
             var (cpu, bytes, collections) =
-                (Environment.CpuUsage.TotalTime, GC.GetAllocatedBytesForCurrentThread(), GC.CollectionCount(0));
+                (Environment.CpuUsage.TotalTime, GC.GetTotalAllocatedBytes(), GC.CollectionCount(0));
             var (simulated, events, operations) = (TimeSpan.Zero, 0L, 0L);
             for (var seed = FirstSeed; seed < FirstSeed + (ulong)count; seed++)
             {
@@ -61,7 +61,7 @@ internal static class BenchCommand
             perSecond.Add(count / seconds);
             Console.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{round}\t{count / seconds:F1}\t{simulated.TotalSeconds / seconds:F0}\t{events / seconds:F0}\t"
-                + $"{operations / count}\t{(GC.GetAllocatedBytesForCurrentThread() - bytes) / events}\t"
+                + $"{operations / count}\t{(GC.GetTotalAllocatedBytes() - bytes) / events}\t"
                 + $"{GC.CollectionCount(0) - collections}"));
         }
 

@@ -56,14 +56,7 @@ internal static class ExploreCommand
         var unusualSchedules = 0L;
         using (new Interruption(explorer.Stop))
         using (new ProgressBar(output, _ => ProgressOf(explorer, steps)))
-        {
-            while (exhausted.Depth < depth && explorer.Exhaust(exhausted.Depth + 1))
-                exhausted = (exhausted.Depth + 1, explorer.Schedules);
-            var hasRoom = depth > 0 && steps >= StepsForUnusualStarts;
-            if (hasRoom && explorer.ExhaustUnusualStarts() && explorer.ExhaustTwoVoters())
-                unusualSchedules = explorer.Schedules - exhausted.Schedules;
-            explorer.Search();
-        }
+            CoreScenario.Instance.Watchdog.Run("the search", Locate, Explore);
 
         if (exhausted.Depth > 0)
         {
@@ -85,6 +78,18 @@ internal static class ExploreCommand
             $"Searched: {SweepReport.Count(explorer.Schedules, "schedule")}, "
             + $"{SweepReport.Count(explorer.Steps, "step")}, {SweepReport.Count(explorer.States, "abstract state")}.");
         return exhausted.Depth == depth && explorer.Steps >= steps;
+
+        RunPlace Locate() => new(explorer.Steps, $"step {explorer.Steps} in schedule {explorer.Schedules}");
+
+        void Explore()
+        {
+            while (exhausted.Depth < depth && explorer.Exhaust(exhausted.Depth + 1))
+                exhausted = (exhausted.Depth + 1, explorer.Schedules);
+            var hasRoom = depth > 0 && steps >= StepsForUnusualStarts;
+            if (hasRoom && explorer.ExhaustUnusualStarts() && explorer.ExhaustTwoVoters())
+                unusualSchedules = explorer.Schedules - exhausted.Schedules;
+            explorer.Search();
+        }
     }
 
     private static Progress ProgressOf(Explorer explorer, long steps) => new(

@@ -78,6 +78,13 @@ public sealed class ClassTest<T>
         return new(_tested with { Warn = report });
     }
 
+    /// <summary>
+    /// Sets the real CPU time after which a call that has not returned fails the test. The default is five minutes.
+    /// </summary>
+    /// <exception cref="ArgumentOutOfRangeException">The time is not positive.</exception>
+    public ClassTest<T> WithCpuLimit(TimeSpan time) =>
+        new(_tested with { Watchdog = _tested.Watchdog with { CpuLimit = time } });
+
     /// <summary>Records commands, results and snapshots of this version, for <see cref="Replay"/>.</summary>
     /// <returns>The text of a file to keep in your repository.</returns>
     /// <exception cref="ClassTestException">A command has refused every call, or would stop a server.</exception>
@@ -87,7 +94,7 @@ public sealed class ClassTest<T>
         ClassRecording recording;
         try
         {
-            recording = ClassRecording.Of(_tested, new SimWorld(1).Choose);
+            recording = Watch("the recording", () => ClassRecording.Of(_tested, new SimWorld(1).Choose));
         }
         catch (InvalidDataException stop)
         {
@@ -119,7 +126,7 @@ public sealed class ClassTest<T>
         try
         {
             var parsed = ClassRecording.Parse(recording.TrimStart('\uFEFF'));
-            problem = parsed.Replay(_tested);
+            problem = Watch("the replay", () => parsed.Replay(_tested));
             if (problem is null)
                 warnings = parsed.Warnings(_tested.Class);
         }
@@ -137,7 +144,7 @@ public sealed class ClassTest<T>
         warnings.ForEach(Warn);
     }
 
-    /// <summary>Runs seeds one after the other on the current thread, until one fails.</summary>
+    /// <summary>Runs seeds one after the other, until one fails.</summary>
     /// <exception cref="ClassTestException">
     /// A seed has failed, the class uses the clock or chance, or a method has refused every call.
     /// </exception>
@@ -155,14 +162,15 @@ public sealed class ClassTest<T>
         });
         if (_tested.DrawsAwkward)
         {
-            foreach (var warning in new ExtremeNumbers(_tested, new SimWorld(1).Choose).FindStops())
+            var numbers = new ExtremeNumbers(_tested, new SimWorld(1).Choose);
+            foreach (var warning in Watch("the trial of extreme numbers", numbers.FindStops))
                 Warn(warning);
         }
 
         using var escapes = new EscapeDetector();
         for (var done = 0UL; done <= lastSeed - firstSeed; done++)
         {
-            var result = scenario.ScheduleOf(firstSeed + done).Run(escapes: escapes);
+            var result = RunSeed(scenario.ScheduleOf(firstSeed + done), escapes);
             if (result.Verdict == SeedVerdict.Passed)
                 continue;
             var remark = isBlamed ? "" : $"\n{Suspicion()}";
@@ -192,6 +200,37 @@ public sealed class ClassTest<T>
     /// <inheritdoc cref="Sim.Scenario.RunCommandLine"/>
     public int RunCommandLine(string[] arguments, TextWriter? output = null, TextWriter? error = null) =>
         ScenarioOf(_tested).RunCommandLine(arguments, output, error);
+
+    private static SeedResult RunSeed(Schedule schedule, EscapeDetector escapes)
+    {
+        try
+        {
+            return schedule.Run(escapes: escapes);
+        }
+        catch (StuckException stuck)
+        {
+            var advice = stuck.Place.Event is { } number
+                ? $"\nTo stop just before it, give {nameof(RunCommandLine)}: debug {schedule.Seed} --event {number}"
+                : "";
+            throw new ClassTestException(schedule.Seed, stuck.Message + advice);
+        }
+    }
+
+    /// <summary>Runs the class outside of a seed. All of that counts as one call.</summary>
+    private TResult Watch<TResult>(string name, Func<TResult> code)
+    {
+        TResult result = default!;
+        var place = new RunPlace(Progress: 0, $"the code of {_tested.Class.Name}");
+        try
+        {
+            _tested.Watchdog.Run(name, () => place, () => result = code());
+            return result;
+        }
+        catch (StuckException stuck)
+        {
+            throw new ClassTestException(null, stuck.Message);
+        }
+    }
 
     private ClusterScenario ScenarioOf(ClassUnderTest tested)
     {

@@ -25,6 +25,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         Path.GetFileName(ThisProgram.Location) == "RaftKv.Sim.dll"
         && !ThisProgram.Location.StartsWith(Path.GetFullPath("src/RaftKv.Sim/"), StringComparison.Ordinal);
 
+    internal override Watchdog Watchdog => tested?.Watchdog ?? new() { CpuLimit = Watchdog.LongEvent };
+
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
     internal override IReadOnlyList<string> Focuses =>

@@ -18,6 +18,8 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
 
     internal override Vocabulary Vocabulary => ClusterScenario.Instance.Vocabulary;
 
+    internal override Watchdog Watchdog => ClusterScenario.Instance.Watchdog;
+
     internal override string RunWord => "finding";
 
     protected override IEnumerable<Func<CoreSettings, CoreSettings>> Simplifications =>

@@ -3,6 +3,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Seeds;
+using RaftKv.TestProgress;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;
@@ -34,11 +35,14 @@ public sealed class SweepTests
             return;
         }
 
+        var failures = string.Join(Environment.NewLine, sweep.NotPassed.Select(Describe));
+        // The same loop would hang many of the other tests.
+        if (sweep.NotPassed.Any(result => result.StuckAt is not null))
+            StuckTestsAttribute.EndRun(failures);
         var page = Path.Combine(Repository.Root, FailureReport.PageOf(first.Seed));
         var isExplained = FailureReport.Write(
             Schedule.Of(first.Seed), page, timeLimit: FailureReport.AutomaticTimeLimit);
-        Assert.Fail(string.Join(Environment.NewLine, sweep.NotPassed.Select(Describe))
-            + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
+        Assert.Fail(failures + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
     }
 
     /// <summary>Writes lines for the logger in tests/Fixtures/Progress.</summary>
@@ -47,6 +51,7 @@ public sealed class SweepTests
         var reported = 0;
         sweep.Run(_ =>
         {
+            StuckTestsAttribute.NoteProgress();
             if (sweep.Finished >= reported + SeedsPerLine)
                 Report();
         });
@@ -61,5 +66,5 @@ public sealed class SweepTests
 
     private static string Describe(SeedResult result) =>
         $"seed {result.Seed} {result.Verdict}: {result.Violation}{Environment.NewLine}  "
-        + $"{ClusterScenario.Instance.Command} replay {result.Seed}";
+        + StuckReport.CommandOf(ClusterScenario.Instance, $"{result.Seed}", result.StuckAt?.Event);
 }

@@ -68,7 +68,10 @@ internal static class ProgramWorker
         Rules.AreThird = settings.Options.HasThirdRules;
         if (Fence.Raise() is { } gap)
             Warn($"{Warning}native code could change real files or reach real addresses, because {gap}.");
-        var watchdog = new Watchdog(ProgramProcess.Carriers, GiveUp) { Limit = settings.Options.CpuLimit };
+        var watchdog = new ProgramWatchdog(ProgramProcess.Carriers, () => HasInputEnded(milliseconds: 0), GiveUp)
+        {
+            Limit = settings.Options.CpuLimit,
+        };
         var own = ScenarioOf(settings);
         var framework = new FrameworkState();
         var statics = FrameworkStatics.Install();
@@ -125,13 +128,18 @@ internal static class ProgramWorker
     /// <summary>Ends this process if its parent ends first, which closes the input.</summary>
     private static void WaitForDebugger()
     {
-        // A pollfd of zeros names the standard input, and asks for no event but its end.
-        var input = 0L;
         while (!Debugger.IsAttached)
         {
-            if (Poll(ref input, 1, milliseconds: 100) > 0)
+            if (HasInputEnded(milliseconds: 100))
                 End(0);
         }
+    }
+
+    private static bool HasInputEnded(int milliseconds)
+    {
+        // A pollfd of zeros names the standard input, and asks for no event but its end.
+        var input = 0L;
+        return Poll(ref input, 1, milliseconds) > 0;
     }
 
     /// <summary>The seed has no result, but the process that asked for it gets the reason.</summary>

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using RaftKv.Sim.Commands;
 using RaftKv.Sim.Runtime;
 
 namespace RaftKv.Sim.Programs;
@@ -26,6 +27,7 @@ internal sealed class WorkerProcess : ISeedRunner
     private readonly Dictionary<string, PostgresServer> _databases;
     private readonly StringBuilder _errors = new();
     private Process? _process;
+    private bool _isDismissed;
 
     /// <summary>The worker that this thread has used last for single schedules. It ends with this process.</summary>
     [ThreadStatic]
@@ -141,15 +143,17 @@ internal sealed class WorkerProcess : ISeedRunner
         _process?.Refresh();
         if (_process is { HasExited: false, WorkingSet64: > MostBytes })
             Stop();
+        // After a signal, a report repeats a run that has ended before. A new worker for each would be slow.
+        var signal = Interruption.Token.IsCancellationRequested && this == _last ? default : Interruption.Token;
         _process ??= Start();
         if (_databases.Values.Select(database => database.Reset()).OfType<string>().FirstOrDefault() is { } problem)
             return SeedResult.Broken(request.Seed, problem);
         var line = JsonSerializer.Serialize(request, WorkerRequest.Json);
-        var answer = Ask(_process, line);
+        var answer = Ask(_process, line, signal);
         if (breakpoint is not null && long.TryParse(answer, CultureInfo.InvariantCulture, out var ticks))
         {
             breakpoint.Stop(ticks);
-            answer = Ask(_process, "");
+            answer = Ask(_process, "", signal);
         }
 
         if (answer is not null)
@@ -173,18 +177,24 @@ internal sealed class WorkerProcess : ISeedRunner
     {
         var result = JsonSerializer.Deserialize<SeedResult>(answer, WorkerRequest.Json)!;
         // The watchdog may have interrupted the framework in the middle of a change.
-        if (result.Verdict == SeedVerdict.Undecided)
+        if (result.Verdict == SeedVerdict.Undecided || _isDismissed)
             Stop();
         return result;
     }
 
     /// <returns>The answer; null if the worker has ended.</returns>
-    private static string? Ask(Process worker, string request)
+    private string? Ask(Process worker, string request, CancellationToken signal)
     {
         try
         {
             worker.StandardInput.WriteLine(request);
             worker.StandardInput.Flush();
+            // The end of its input tells the worker's watchdog to give up a stuck seed soon.
+            using var dismissal = signal.Register(() =>
+            {
+                _isDismissed = true;
+                worker.StandardInput.BaseStream.Dispose();
+            });
             return worker.StandardOutput.ReadLine();
         }
         catch (IOException)
@@ -209,6 +219,7 @@ internal sealed class WorkerProcess : ISeedRunner
         if (!isDebugged)
             start.Environment.TryAdd("DOTNET_EnableDiagnostics", "0");
         var process = Process.Start(start)!;
+        _isDismissed = false;
         _errors.Clear();
         process.ErrorDataReceived += (_, line) => Heard(line.Data);
         process.BeginErrorReadLine();

@@ -49,6 +49,8 @@ internal sealed record ClassUnderTest
     /// <summary>The earlier releases of the class, oldest first. Servers may begin with one of them.</summary>
     public IReadOnlyList<ReplicatedClass> Older { get; init; } = [];
 
+    public Watchdog Watchdog { get; init; } = new() { LimitSetting = "WithCpuLimit" };
+
     public bool DrawsAwkward { get; init; }
 
     /// <summary>The exceptions that methods throw on purpose.</summary>

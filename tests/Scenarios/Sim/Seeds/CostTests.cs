@@ -42,7 +42,7 @@ public sealed class CostTests
         var results = new List<SeedResult>();
         var before = GC.GetAllocatedBytesForCurrentThread();
         for (var seed = 1UL; seed <= Seeds; seed++)
-            results.Add((saved with { Seed = seed, Plan = null }).Run());
+            results.Add((saved with { Seed = seed, Plan = null, IsWatched = false }).Run());
         var bytes = GC.GetAllocatedBytesForCurrentThread() - before;
 
         Assert.All(results, result => Assert.Null(result.Violation));

@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Programs;
 /// interrupts the thread, and the exception shows where the code was. A faster machine might have finished that code,
 /// so the seed is undecided.
 /// </summary>
-internal sealed class Watchdog
+internal sealed class ProgramWatchdog
 {
     private const BindingFlags Hidden = BindingFlags.Static | BindingFlags.Instance | BindingFlags.NonPublic;
     private const int MostFrames = 12;
@@ -29,16 +29,21 @@ internal sealed class Watchdog
     private static readonly MethodInfo _handle = typeof(Thread).GetMethod("GetNativeHandle", Hidden)!;
 
     private readonly Carriers _carriers;
+    private readonly Func<bool> _isDismissed;
     private readonly Action<string> _giveUp;
+    private string _reason = "";
 
     /// <summary>Where the interrupted code was; null: nothing was interrupted.</summary>
     private string? _stack;
 
     /// <param name="carriers">The threads to watch.</param>
+    /// <param name="isDismissed">Whether the parent process has got a signal, or has ended.</param>
     /// <param name="giveUp">Called with the reason when code does not react to the interrupt.</param>
-    public Watchdog(Carriers carriers, Action<string> giveUp)
+    public ProgramWatchdog(Carriers carriers, Func<bool> isDismissed, Action<string> giveUp)
     {
-        (_carriers, _giveUp) = (carriers, giveUp);
+        _carriers = carriers;
+        _isDismissed = isDismissed;
+        _giveUp = giveUp;
         // The exception itself loses its first frames when an asynchronous method catches it.
         AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
         {
@@ -54,10 +59,6 @@ internal sealed class Watchdog
     /// <summary>True while the run waits for its user.</summary>
     public bool IsSuspended { get; set; }
 
-    private string Reason =>
-        $"code on {ProgramProcess.Current?.Loop.Name} has computed for {Seconds.Duration(Limit)}, and neither ends nor "
-        + "blocks. If it needs longer, use WithCpuLimit or --cpu-limit.";
-
     /// <summary>Takes the interrupt from the current thread.</summary>
     /// <returns>The failure that stops the world.</returns>
     public static InvariantViolationException Accept()
@@ -72,7 +73,7 @@ internal sealed class Watchdog
         : result with
         {
             Verdict = SeedVerdict.Undecided,
-            Violation = $"{Reason}\n{stack}",
+            Violation = $"{_reason}\n{stack}",
             Property = null,
             Exception = null,
             Stack = null,
@@ -96,28 +97,34 @@ internal sealed class Watchdog
     private static bool IsOfProgram(StackFrame frame) => frame.GetMethod()?.DeclaringType is { } type
         && AssemblyLoadContext.GetLoadContext(type.Assembly) is ProgramAssemblies;
 
+    private static string Describe(TimeSpan cpu)
+    {
+        var process = ProgramProcess.Current;
+        var time = Seconds.Moment(process?.Scheduler.NowTicks ?? 0);
+        return $"code on {process?.Loop.Name} has computed for {Seconds.Duration(cpu)}, and neither ends nor blocks "
+            + $"(at {time}, where 'debug --at' can stop). If it needs longer, use WithCpuLimit or --cpu-limit.";
+    }
+
     private void Watch()
     {
-        var (last, since, cpuSince) = (-1L, Environment.TickCount64, TimeSpan.Zero);
-        var isInterrupted = false;
+        var stall = new StallTimer();
+        long? interrupted = null;
         while (true)
         {
-            Thread.Sleep(500);
-            // The start of a large program is one long callback, in which the runtime mostly compiles.
-            var (now, cpu) = (Environment.TickCount64, Environment.CpuUsage.TotalTime - JitInfo.GetCompilationTime());
-            if (_carriers.Progress != last || !_carriers.IsRunning || IsSuspended || Debugger.IsAttached)
-            {
-                (last, since, cpuSince, isInterrupted) = (_carriers.Progress, now, cpu, false);
+            Thread.Sleep(StallTimer.PollInterval);
+            var progress = _carriers.Progress;
+            if (!_carriers.IsRunning || IsSuspended)
+                stall.Restart();
+            stall.Poll(progress);
+            var isOverLimit = stall.Cpu >= Limit
+                || (stall.Waited >= _leastWallLimit && stall.Waited >= Limit * WallFactor);
+            if (!isOverLimit && !(stall.OutlastsSignal && _isDismissed()))
                 continue;
-            }
-
-            var wallLimit = Math.Max(_leastWallLimit.TotalMilliseconds, Limit.TotalMilliseconds * WallFactor);
-            if (cpu - cpuSince < Limit && now - since < wallLimit)
-                continue;
-            if (isInterrupted)
-                _giveUp($"{Reason}\n{_stack ?? "  It is in native code, so its stack is unknown."}");
-            isInterrupted = true;
-            (since, cpuSince) = (now, cpu);
+            _reason = Describe(isOverLimit ? Limit : TimeSpan.FromSeconds((int)stall.Cpu.TotalSeconds));
+            if (interrupted == progress)
+                _giveUp($"{_reason}\n{_stack ?? "  It is in native code, so its stack is unknown."}");
+            interrupted = progress;
+            stall.Restart();
             if (_carriers.Running is { } thread)
                 _abort.Invoke(null, [_handle.Invoke(thread, null)]);
         }

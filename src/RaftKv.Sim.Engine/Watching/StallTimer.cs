@@ -1,0 +1,62 @@
+using System.Diagnostics;
+using System.Runtime;
+
+namespace RaftKv.Sim;
+
+/// <summary>
+/// Measures for how long a run has made no progress. It adds up polls instead of reading a clock, so that a suspended
+/// process loses no time. Time in a debugger or in the JIT compiler does not count either.
+/// </summary>
+internal sealed class StallTimer
+{
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private static readonly TimeSpan _cpuAfterSignal = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _waitAfterSignal = TimeSpan.FromSeconds(10);
+
+    private long? _progress;
+    private TimeSpan _processCpu;
+
+    /// <summary>The CPU time of the run since its last progress.</summary>
+    public TimeSpan Cpu { get; private set; }
+
+    /// <summary>The time of the polls since the last progress.</summary>
+    public TimeSpan Waited { get; private set; }
+
+    /// <summary>Whether a command that has got a signal should wait no longer.</summary>
+    public bool OutlastsSignal => Cpu >= _cpuAfterSignal || Waited >= _waitAfterSignal;
+
+    /// <summary>Call this after each <see cref="PollInterval"/>.</summary>
+    /// <param name="progress">A number that changes while the run advances.</param>
+    /// <param name="runs">The runs that share the CPU time of this process. .NET tells no thread's own time.</param>
+    public void Poll(long progress, int runs = 1)
+    {
+        if (Debugger.IsAttached)
+            Restart();
+        else
+            Poll(progress, runs, Environment.CpuUsage.TotalTime - JitInfo.GetCompilationTime());
+    }
+
+    /// <summary>The same, with a given CPU time of the process.</summary>
+    public void Poll(long progress, int runs, TimeSpan processCpu)
+    {
+        var share = (processCpu - _processCpu) / Math.Max(runs, 1);
+        _processCpu = processCpu;
+        if (progress != _progress)
+        {
+            Restart();
+            _progress = progress;
+            return;
+        }
+
+        Cpu += TimeSpan.FromTicks(Math.Clamp(share.Ticks, 0, PollInterval.Ticks));
+        Waited += PollInterval;
+    }
+
+    public void Restart()
+    {
+        _progress = null;
+        Cpu = TimeSpan.Zero;
+        Waited = TimeSpan.Zero;
+    }
+}
