@@ -24,11 +24,11 @@ jobs:
           - name: findings
             run: sudo apt-get update && sudo apt-get install -y postgresql && tools/Findings/check
           - name: scenarios
-            run: RAFTKV_SCENARIO_SEEDS=20 RAFTKV_HEAP_LOADS=200 dotnet test tests/Scenarios --filter "Labs|Ours|HeapAccountTests"
+            run: RAFTKV_SCENARIO_SEEDS=20 RAFTKV_HEAP_LOADS=200 dotnet test tests/Scenarios --filter "Labs|Ours|HeapAccountTests" -- RunConfiguration.TreatNoTestsAsError=true
           - name: upgrade
             run: tools/Torture/upgrade
           - name: mutants
-            run: mkdir -p artifacts && dotnet run --project tools/Mutation -- --mutants 500 --draw $((GITHUB_RUN_ID % 1000000)) -o artifacts/mutants.tsv
+            run: mkdir -p artifacts && dotnet run --project tools/Mutation -- --mutants 500 --require 50 --draw $((GITHUB_RUN_ID % 1000000)) -o artifacts/mutants.tsv
           - name: planted-bugs
             run: tools/PlantedBugs/run
           - name: planted-bugs-of-the-core

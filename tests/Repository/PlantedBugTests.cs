@@ -34,6 +34,7 @@ public sealed partial class PlantedBugTests
         Assert.Matches(Header(), File.ReadAllText(patch));
     }
 
-    [GeneratedRegex(@"^Bug: .+\.\n(Source: https://\S+\n)?(Sweep: .+\n)?\ndiff --git ")]
+    [GeneratedRegex(
+        @"^Bug: .+\.\n(Source: https://\S+\n)?(Sweep: .+\n)?(Missed by the (sweep|search): .+\.\n)*\ndiff --git ")]
     private static partial Regex Header();
 }

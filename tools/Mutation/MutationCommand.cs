@@ -15,6 +15,7 @@ internal static class MutationCommand
         var draw = Number("--draw", 1, "Another number draws other mutants.");
         var runs = Number("--runs", 50, "How many seeds that reach a mutant it must pass to survive.");
         var seeds = Number("--seeds", 1000, "The seeds from which to take them: 1 to N.");
+        var require = Number("--require", 0, "Fail if less than this percentage of the mutants is noticed.");
         var output = new Option<string>("--output", "-o")
         {
             Description = "The file for the table of mutants.",
@@ -42,18 +43,18 @@ internal static class MutationCommand
             parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(','), parsed.GetRequiredValue(ids)));
         var root = new RootCommand("Counts how many small mistakes in the libraries the sweep notices.")
         {
-            count, draw, runs, seeds, tests, output, reach, judge, search, reachTests, judgeTests,
+            count, draw, runs, seeds, require, tests, output, reach, judge, search, reachTests, judgeTests,
         };
         root.SetAction(parsed => Score(
             parsed.GetValue(count), parsed.GetValue(draw), parsed.GetValue(runs), parsed.GetValue(seeds),
-            parsed.GetRequiredValue(tests), parsed.GetRequiredValue(output)));
+            parsed.GetRequiredValue(tests), parsed.GetRequiredValue(output), parsed.GetValue(require)));
         return root.Parse(arguments).Invoke();
     }
 
     private static Option<int> Number(string name, int normal, string description) =>
         new(name) { Description = description, DefaultValueFactory = _ => normal };
 
-    private static int Score(int count, int draw, int runs, int seeds, string tests, string output)
+    private static int Score(int count, int draw, int runs, int seeds, string tests, string output, int leastPercent)
     {
         var directory = Directory.CreateTempSubdirectory("raftkv-mutants").FullName;
         try
@@ -79,7 +80,11 @@ internal static class MutationCommand
             foreach (var mutant in survivors)
                 Write(table, mutant, $"{mutant.Remark}");
             Console.WriteLine($"{survivors.Length} survive. See {output}.");
-            return 0;
+            var percent = 100 * (judged.Length - survivors.Length) / Math.Max(judged.Length, 1);
+            if (percent >= leastPercent)
+                return 0;
+            Console.WriteLine($"FAILED: {percent} % of the mutants are noticed, but {leastPercent} % are required.");
+            return 1;
         }
         catch (InvalidOperationException failure)
         {
