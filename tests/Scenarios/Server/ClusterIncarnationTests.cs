@@ -73,6 +73,24 @@ public sealed class ClusterIncarnationTests
         }
     });
 
+    [Fact]
+    public void A_candidate_that_can_never_lead_does_not_outrun_the_term_of_one_that_can() =>
+        LabReplica.Run(async (rig, lab) =>
+        {
+            var id = lab.NewIncarnation(rig.NewDisk());
+            var winner = IncarnationStamp.IdFrom(4);
+            id.MayApply(new LogEntry(new(2), new Term(1), EntryKind.NoOp, IncarnationProposals.Encode(winner)));
+            await rig.SleepAsync(Rig.Moment);
+            Assert.Equal(winner, id.Id);
+            var term = new Term(50);
+            var request = new Message(new NodeId(2), LabReplica.Self, term, 1, new RequestVote(new(2), new Term(2)));
+
+            var verdict = id.Judge(GroupId.First, request, IncarnationStamp.Proposed(IncarnationStamp.IdFrom(400)));
+            await rig.SleepAsync(Rig.Moment);
+
+            Assert.Equal((IncarnationVerdict.Drop, term), (verdict, lab.Raft.Term));
+        });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

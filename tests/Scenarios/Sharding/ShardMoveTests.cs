@@ -2,6 +2,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
+using RaftKv.Platform;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Sharding;
@@ -102,6 +103,54 @@ public sealed class ShardMoveTests
             await Assert.ThrowsAsync<KvRejectedException>(() => refused);
             Assert.Equal([1], (await other).Shards[1]);
         });
+    }
+
+    [Fact]
+    public void A_node_that_has_left_is_not_reported_with_the_refusal_of_another_move()
+    {
+        _secondMemory = 100 << 20;
+        Run(async (rig, _, administrator) =>
+        {
+            // There are only two shards, so node 3 gets none.
+            await administrator.JoinAsync([new(2, "host:2")]);
+            var map = await administrator.JoinAsync([new(3, "host:3")]);
+            var shard = map.Shards[0].Contains(1) ? 1 : 2;
+            _founder.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
+
+            // A departure writes two maps. On a slow link, there is time for the other move between them.
+            var latency = Rig.Ms(5);
+            var far = rig.World.AddNode("far", _ => { });
+            rig.World.Network.Link(far.Index, rig.Host.Index).Conditions = new() { LatencyLeast = latency };
+            Task<ShardMap>? leaving = null;
+            far.Start();
+            far.Post(() => leaving = LeaveAsync(far.Platform!));
+            await AwaitNextMapAsync();
+            await rig.SleepAsync(latency * 2);
+            var refused = administrator.MoveAsync(shard, [1, 2]);
+            await AwaitNextMapAsync();
+            Assert.Contains(map.Nodes, node => node.IsLeaving);
+            await AwaitNextMapAsync();
+            Assert.DoesNotContain(map.Nodes, node => node.Id == 3);
+            Assert.Equal([1, 2], map.Shards[shard - 1]);
+
+            await Assert.ThrowsAsync<KvRejectedException>(() => refused);
+            Assert.NotNull((await leaving!).Refusals);
+
+            async Task AwaitNextMapAsync()
+            {
+                var version = map.Version;
+                for (var end = rig.Now + _timeout; map.Version == version && rig.Now < end;)
+                    map = await administrator.ReadAsync();
+            }
+        });
+
+        static async Task<ShardMap> LeaveAsync(NodePlatform platform)
+        {
+            var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1"] };
+            await using var clerk = new Clerk(platform, options);
+            await using var administrator = new ShardAdministrator(clerk);
+            return await administrator.LeaveAsync([3]);
+        }
     }
 
     [Fact]

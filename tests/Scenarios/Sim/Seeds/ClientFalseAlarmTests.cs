@@ -3,7 +3,6 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
@@ -27,9 +26,9 @@ public sealed class ClientFalseAlarmTests
     public void The_keys_of_a_lease_that_a_removed_member_still_has_are_no_leak()
     {
         const int Keys = 40;
-        var (run, cluster) = Create(_plain);
+        var (run, cluster) = Clusters.Create(_plain);
         var workload = new ClerkWorkload(run, cluster, _plain);
-        Start(run, cluster);
+        Clusters.Start(run, cluster);
         var removed = cluster.Machines.First(machine => machine.Server!.Replica.Raft.Role == Role.Follower);
 
         workload.AddGuest("guest", 100, GroupId.First).Run(async job =>
@@ -55,9 +54,9 @@ public sealed class ClientFalseAlarmTests
         const int Faults = 5;
         var puts = new WorkloadMix { Gets = 0, Appends = 0 };
         var settings = _plain with { Workload = _plain.Workload with { Clerks = 1, Mix = puts } };
-        var (run, cluster) = Create(settings);
+        var (run, cluster) = Clusters.Create(settings);
         var workload = new ClerkWorkload(run, cluster, settings);
-        Start(run, cluster);
+        Clusters.Start(run, cluster);
         workload.Start();
         run.World.RunFor(settings.ElectionTimeout * 10);
         workload.Stop();
@@ -85,9 +84,9 @@ public sealed class ClientFalseAlarmTests
     {
         const int LostChanges = 12;
         var settings = _plain with { Etcd = new() { Limits = new(), Mix = new(), Window = 1 } };
-        var (run, cluster) = Create(settings);
+        var (run, cluster) = Clusters.Create(settings);
         var workload = new EtcdWorkload(run, cluster, settings);
-        Start(run, cluster);
+        Clusters.Start(run, cluster);
         Exchange? last = null;
         workload.AddClient("client", async client => last = await CallAsync(client)).Start();
         run.World.RunFor(settings.ElectionTimeout * (LostChanges + 10));
@@ -134,38 +133,5 @@ public sealed class ClientFalseAlarmTests
 
         Assert.Throws<InvariantViolationException>(() => Encodings.Check(logged));
         Encodings.CheckLogged(logged);
-    }
-
-    [Fact]
-    public void A_first_start_that_fails_may_wait_for_a_hanging_disk_before_it_exits()
-    {
-        var path = Path.Combine(Repository.Root, "tests/Scenarios/Sim/Seeds/first-start-on-hanging-disk.json");
-
-        var result = ScheduleFile.Read(path, ClusterScenario.Instance).Schedule.Run();
-
-        Assert.Null(result.Violation);
-    }
-
-    [Fact]
-    public void A_server_in_the_middle_of_an_entry_may_still_have_the_old_roles()
-    {
-        var path = Path.Combine(Repository.Root, "tests/Scenarios/Sim/Seeds/roles-change-in-a-paused-entry.json");
-
-        var result = ScheduleFile.Read(path, ClusterScenario.Instance).Schedule.Run();
-
-        Assert.Null(result.Violation);
-    }
-
-    private static (ScenarioRun Run, SimCluster Cluster) Create(SeedConfiguration settings)
-    {
-        var run = new ScenarioRun(Schedule.Of(1) with { Settings = settings }, false, false, escapes: null);
-        return (run, new SimCluster(run.World, settings));
-    }
-
-    private static void Start(ScenarioRun run, SimCluster cluster)
-    {
-        foreach (var host in cluster.Hosts)
-            host.Start();
-        run.World.RunFor(_plain.ElectionTimeout * 10);
     }
 }

@@ -1,4 +1,5 @@
 using RaftKv.Sim;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -10,6 +11,21 @@ internal static class Clusters
 {
     /// <summary>Runs the seeds of a sweep.</summary>
     public static ISeedRunner Runner() => new LocalRunner(Schedule.Of);
+
+    /// <summary>Creates a cluster with its checks. The test scripts its clients and faults.</summary>
+    public static (ScenarioRun Run, SimCluster Cluster) Create(SeedConfiguration settings)
+    {
+        var run = new ScenarioRun(Schedule.Of(1) with { Settings = settings }, false, false, escapes: null);
+        return (run, new SimCluster(run.World, settings));
+    }
+
+    /// <summary>Starts the hosts of such a cluster, and gives them the time to elect a leader.</summary>
+    public static void Start(ScenarioRun run, SimCluster cluster)
+    {
+        foreach (var host in cluster.Hosts)
+            host.Start();
+        run.World.RunFor(cluster.Machines[0].Options.Replica.Raft.ElectionTimeout * 10);
+    }
 
     /// <summary>Draws a cluster with plain Clerks and the basic faults.</summary>
     public static SeedConfiguration General(IDecisions choose) => Draw(SeedKind.General, choose);

@@ -1,0 +1,192 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Maintenance;
+using RaftKv.Sim;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Faults;
+using RaftKv.Sim.Procedures;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+using RaftKv.Wire;
+using Xunit;
+
+namespace RaftKv.Scenarios.Sim;
+
+/// <summary>Rare faults after which a check could blame a correct cluster. Each test asserts its situation.</summary>
+public sealed class FaultFalseAlarmTests
+{
+    private static readonly SeedConfiguration _plain = Schedule.Of(1, Benchmarks.Plain).Configuration;
+    private static readonly TimeSpan _timeout = _plain.ElectionTimeout;
+
+    private static readonly SeedConfiguration _calm = _plain with
+    {
+        Nodes = 3,
+        Faults = new() { TimeScale = _timeout, FlushLatency = TimeSpan.FromMilliseconds(1) },
+        ClusterFaults = new(),
+    };
+
+    private static readonly OperationSettings _locks = new()
+    {
+        Keys = 3,
+        Interval = _timeout,
+        Past = 0,
+        Watches = 0,
+        Leases = 0,
+        Locks = 3,
+        Administration = 0,
+    };
+
+    [Fact]
+    public void A_first_start_that_fails_may_wait_for_a_hanging_disk_before_it_exits()
+    {
+        var (run, cluster) = Clusters.Create(_calm);
+        // Such a start removes its unfinished files after an error.
+        _ = new AutoStart(run.World, cluster, waitsForAll: false);
+        var machine = cluster.Machines[0];
+        var disk = machine.Host.DiskFaults;
+        disk.NameChanged = change => disk.NextFlushFails |= change.EndsWith(".tmp", StringComparison.Ordinal);
+        disk.Reported += () => disk.HangsUntilTicks = (run.World.Now + (_timeout * 4)).Ticks;
+        foreach (var host in cluster.Hosts)
+            host.Start();
+        var process = machine.Host.Platform!.Loop;
+        Assert.True(run.World.RunUntil(() => disk.HangsUntilTicks > 0, _timeout * 30));
+
+        run.World.RunFor(_timeout * 3);
+
+        Assert.Null(run.World.Failure);
+        Assert.Null(machine.Node);
+        Assert.False(process.IsStopped);
+        Assert.True(run.World.RunUntil(() => process.IsStopped, _timeout * 2));
+    }
+
+    [Theory]
+    [InlineData(200, true)]
+    [InlineData(60_000, false)]
+    public void A_slow_disk_counts_as_a_fault_only_if_the_commits_of_a_crowd_could_outlast_a_session(
+        int sessionMs, bool isRepaired)
+    {
+        var slow = TimeSpan.FromMilliseconds(10);
+        var settings = _calm with
+        {
+            Operations = _locks with { HasCrowdedClerks = true },
+            Storage = _calm.Storage with { Limits = new() { SessionTimeout = TimeSpan.FromMilliseconds(sessionMs) } },
+            Faults = _calm.Faults with { FlushLatency = slow },
+        };
+        var (run, cluster) = Clusters.Create(settings);
+
+        new SeedFaults(run, cluster, settings, new ClerkWorkload(run, cluster, settings)).Repair();
+
+        Assert.All(cluster.Hosts, host => Assert.Equal(isRepaired, host.DiskFaults.MeanLatency < slow / 10));
+    }
+
+    [Fact]
+    public void A_learner_of_a_release_that_is_too_old_need_not_catch_up()
+    {
+        const int Learner = 4;
+        var settings = _calm with { Raft = _calm.Raft with { OlderServers = 1 << Learner } };
+        var (run, cluster) = Clusters.Create(settings);
+        var workload = new ClerkWorkload(run, cluster, settings);
+        Clusters.Start(run, cluster);
+        workload.AddGuest("guest", 100, GroupId.First).Run(job => job.ExecuteAsync(KvRequest.Put("k", "v")));
+        run.World.RunFor(_timeout * 5);
+
+        // The leader would refuse the change if it could ask the new server for its release.
+        var added = cluster.AddServer()!.Value;
+        var learner = cluster.Machines[^1];
+        var leader = cluster.Leaders.Single();
+        cluster.SetLinks(learner.Host, isUp: false);
+        cluster.ChangeMembership(leader, [new(MemberChangeKind.AddLearner, added.Id, added.Address)]);
+        run.World.RunFor(_timeout * 10);
+        run.World.Heal();
+        run.World.RunFor(_timeout * 40);
+        new Settling(run.World, cluster, settings).RequireLeaders();
+
+        Assert.Null(run.World.Failure);
+        Assert.NotNull(leader.Server!.Replica.Raft.Configuration.Find(added.Id));
+        Assert.Equal(LogIndex.Zero, learner.Server!.Replica.Applied);
+    }
+
+    [Fact]
+    public void A_server_in_the_middle_of_an_entry_may_still_have_the_old_roles()
+    {
+        var (run, cluster) = Clusters.Create(_calm);
+        var users = UserSetup.Begin(run.World, cluster, _locks);
+        var exchanges = new RoleExchanges(run.World, cluster, users, _timeout);
+        Clusters.Start(run, cluster);
+        var leader = cluster.Leaders.Single();
+        var follower = cluster.Machines.First(machine => machine != leader);
+        var store = follower.Server!.StateMachine;
+        var loop = (SimLoop)follower.Host.Platform!.Loop;
+        var share = new StalledShare(loop, store.Turns.Applying, store.Turns.SliceWork);
+        var showChanges = store.ShowChanges;
+        var postTurn = share.Share.PostTurn;
+        share.Share.PostTurn = turn => postTurn(() => share.Run(turn));
+        // The next write pauses when it has its revision.
+        store.ShowChanges = unseen =>
+        {
+            store.ShowChanges = showChanges;
+            share.Stall();
+            return unseen;
+        };
+
+        exchanges.BeginExchange();
+        run.World.RunFor(_timeout * 3);
+
+        Assert.Equal(leader.Server!.StateMachine.Revision, store.Revision);
+        Assert.True(follower.Server.Replica.Applied < leader.Server.Replica.Applied);
+        Assert.Null(users.Settled);
+        share.EndAll();
+        run.World.RunFor(_timeout);
+        Assert.Null(run.World.Failure);
+        Assert.NotNull(users.Settled);
+    }
+
+    [Fact]
+    public void An_interrupted_salvage_may_move_the_revision_twice()
+    {
+        var settings = _calm with
+        {
+            Nodes = 1,
+            Etcd = new() { Limits = new(), Mix = new() { Puts = 1 }, Window = 1 },
+            Operator = new()
+            {
+                Procedures = 0,
+                FirstProtocol = ProtocolVersions.Supported.Newest,
+                CommandFaultPercent = 0,
+            },
+        };
+        var (run, cluster) = Clusters.Create(settings);
+        var workload = new EtcdWorkload(run, cluster, settings);
+        var site = new Site(run.World, cluster, settings, workload, new SeedFaults(run, cluster, settings, workload));
+        Clusters.Start(run, cluster);
+        new OperatorProcedures(site).Run();
+        workload.Start();
+        run.World.RunFor(_timeout * 10);
+        var node = site.Cluster.Nodes.Single();
+        var disk = node.Host.DiskFaults;
+        disk.NameChanged = CrashAfterSnapshot;
+
+        new SalvageProcedures(site, new BackupProcedures(site)).Salvage();
+        site.Settle();
+
+        Assert.Null(run.World.Failure);
+        Assert.Equal(2, node.Server!.StateMachine.Revision / StoreBackup.DefaultRevisionBump);
+
+        void CrashAfterSnapshot(string change)
+        {
+            var isNewSnapshot = change.StartsWith("renamed", StringComparison.Ordinal)
+                && change.Contains("snapshot", StringComparison.Ordinal);
+            if (!isNewSnapshot || node.Node is not null)
+                return;
+            disk.NameChanged = null;
+            run.World.After(TimeSpan.Zero, () =>
+            {
+                node.Host.Crash(isPowerLoss: false);
+                node.Host.Start();
+            });
+        }
+    }
+}
