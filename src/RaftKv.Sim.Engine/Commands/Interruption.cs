@@ -15,7 +15,7 @@ internal sealed class Interruption : IDisposable
     public Interruption(Action? stop = null)
     {
         var signalled = new CancellationTokenSource();
-        _token.Value = signalled.Token;
+        Token = signalled.Token;
         _registrations =
         [
             PosixSignalRegistration.Create(PosixSignal.SIGINT, OnSignal),
@@ -32,13 +32,17 @@ internal sealed class Interruption : IDisposable
     }
 
     /// <summary>Tells the code of a command about a signal, also on the threads that it starts.</summary>
-    public static CancellationToken Token => _token.Value;
+    public static CancellationToken Token
+    {
+        get => _token.Value;
+        set => _token.Value = value;
+    }
 
     public bool HasOccurred => Volatile.Read(ref _signals) > 0;
 
     public void Dispose()
     {
         Array.ForEach(_registrations, registration => registration.Dispose());
-        _token.Value = _outer;
+        Token = _outer;
     }
 }

@@ -11,11 +11,13 @@ internal sealed class StallTimer
 {
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private static readonly TimeSpan _cpuAfterSignal = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _cpuAfterSignal = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _waitAfterSignal = TimeSpan.FromSeconds(10);
 
     private long? _progress;
     private TimeSpan _processCpu;
+    private TimeSpan _compilationTime;
+    private TimeSpan _waitedForCompiler;
 
     /// <summary>The CPU time of the run since its last progress.</summary>
     public TimeSpan Cpu { get; private set; }
@@ -24,17 +26,21 @@ internal sealed class StallTimer
     public TimeSpan Waited { get; private set; }
 
     /// <summary>Whether a command that has got a signal should wait no longer.</summary>
-    public bool OutlastsSignal => Cpu >= _cpuAfterSignal || Waited >= _waitAfterSignal;
+    public bool OutlastsSignal => Cpu >= _cpuAfterSignal || Waited - _waitedForCompiler >= _waitAfterSignal;
 
     /// <summary>Call this after each <see cref="PollInterval"/>.</summary>
     /// <param name="progress">A number that changes while the run advances.</param>
     /// <param name="runs">The runs that share the CPU time of this process. .NET tells no thread's own time.</param>
     public void Poll(long progress, int runs = 1)
     {
+        // The start of a large program is one long callback, in which the runtime mostly compiles.
+        var compilationTime = JitInfo.GetCompilationTime();
+        if (compilationTime > _compilationTime)
+            _waitedForCompiler += PollInterval;
+        _compilationTime = compilationTime;
         if (Debugger.IsAttached)
             Restart();
-        else
-            Poll(progress, runs, Environment.CpuUsage.TotalTime - JitInfo.GetCompilationTime());
+        Poll(progress, runs, Environment.CpuUsage.TotalTime - compilationTime);
     }
 
     /// <summary>The same, with a given CPU time of the process.</summary>
@@ -56,6 +62,7 @@ internal sealed class StallTimer
     public void Restart()
     {
         _progress = null;
+        _waitedForCompiler = TimeSpan.Zero;
         Cpu = TimeSpan.Zero;
         Waited = TimeSpan.Zero;
     }
