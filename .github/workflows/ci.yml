@@ -4,7 +4,11 @@ on:
     branches: [main]
   pull_request:
 jobs:
-  everything:
+  tier:
+    strategy:
+      fail-fast: false
+      matrix:
+        tier: [fast, system]
     runs-on: ubuntu-latest
     timeout-minutes: 50
     steps:
@@ -13,7 +17,7 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: sudo .ci/test-programs install
-      - run: .ci/run --complete
+      - run: .ci/run --complete ${{ matrix.tier }}
   installed:
     runs-on: ubuntu-latest
     timeout-minutes: 20

@@ -6,6 +6,7 @@ using Xunit;
 namespace Labs.Tests;
 
 /// <summary>What a student and a course see.</summary>
+[Trait("Length", "long")]
 public sealed class CommandTests
 {
     private const string Election = "private void StartElection() {";

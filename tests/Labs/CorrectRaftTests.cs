@@ -6,6 +6,7 @@ namespace Labs.Tests;
 
 /// <summary>The judge accepts the solution, and correct Rafts that differ from it.</summary>
 /// <remarks>The variable LAB_SEEDS sets the number of seeds for each lab, to search longer for false alarms.</remarks>
+[Trait("Length", "long")]
 public sealed class CorrectRaftTests
 {
     private const string Entries = "Log.From(previous + 1)";

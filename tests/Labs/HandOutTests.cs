@@ -6,6 +6,7 @@ using Xunit;
 namespace Labs.Tests;
 
 /// <summary>The folder that a course gives to its students. .ci/installed also builds and runs it.</summary>
+[Trait("Length", "long")]
 public sealed class HandOutTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory().FullName;

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace Labs.Tests;
 
 /// <summary>The judge finds each planted mistake in two designs with a student's seeds, and names the rule.</summary>
+[Trait("Length", "long")]
 public sealed class MistakeTests(ITestOutputHelper output)
 {
     private const string NoOp = "AppendToOwnLog(command: null);";

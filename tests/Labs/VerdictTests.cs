@@ -5,6 +5,7 @@ using Xunit;
 namespace Labs.Tests;
 
 /// <summary>The facts of a verdict lead to the mistake.</summary>
+[Trait("Length", "long")]
 public sealed class VerdictTests
 {
     private const string Time = @"\d+\.\d{7} s";

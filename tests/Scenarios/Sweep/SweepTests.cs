@@ -16,7 +16,7 @@ public sealed class SweepTests
     /// <summary>They follow the seeds of the default sweep.</summary>
     private const string DefaultSeeds = "1001..4000";
 
-    private const int SeedsPerLine = 200;
+    private const int SeedsPerLine = 20;
 
     [Fact]
     public void No_seed_violates_a_property()

@@ -7,6 +7,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Labs;
 
 /// <summary>Lab 4C: the key-value service with snapshots, and two checks of the older labs.</summary>
+[Trait("Length", "long")]
 public sealed class Kv4C
 {
     /// <summary>The labs allow the log 8,000 bytes, eight times the limit; entries here are 80 bytes or more.</summary>

@@ -3,6 +3,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Labs;
 
 /// <summary>Lab 5A: moving shards.</summary>
+[Trait("Length", "long")]
 public sealed class Shards5A
 {
     private static readonly TimeSpan _promptly = TimeSpan.FromSeconds(2);

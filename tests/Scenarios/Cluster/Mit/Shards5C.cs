@@ -3,6 +3,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Labs;
 
 /// <summary>Lab 5C: several administrators at the same time.</summary>
+[Trait("Length", "long")]
 public sealed class Shards5C
 {
     [Fact]

@@ -16,6 +16,7 @@ public sealed partial class LessonTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Length", "long")]
     public void The_picture_shows_what_each_text_claims_and_no_property_is_violated(string name)
     {
         var lesson = LessonOf(name);
@@ -36,6 +37,7 @@ public sealed partial class LessonTests
 
     [Theory]
     [MemberData(nameof(Names))]
+    [Trait("Length", "long")]
     public void The_servers_do_what_the_answer_to_an_exercise_says(string name)
     {
         var lesson = LessonOf(name);
