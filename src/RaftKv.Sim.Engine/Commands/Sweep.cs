@@ -37,6 +37,7 @@ internal sealed class Sweep(
     private ulong _begun;
     private ulong _ended;
     private TimeSpan _cpuElsewhere;
+    private double? _longestWait;
     private bool _hasStuckSeed;
     private ExceptionDispatchInfo? _problem;
 
@@ -74,6 +75,7 @@ internal sealed class Sweep(
         Operations = Operations,
         UnknownOperations = UnknownOperations,
         Elections = Elections,
+        LongestWait = _longestWait,
         Events = Events,
         SimSeconds = SimulatedTime.TotalSeconds,
         CpuSeconds = Math.Round((Environment.CpuUsage.TotalTime - _cpuBefore + _cpuElsewhere).TotalSeconds, 3),
@@ -205,6 +207,8 @@ internal sealed class Sweep(
         Operations += result.Operations;
         UnknownOperations += result.UnknownOperations;
         Elections += result.Elections;
+        if (result.LongestWait is { } wait)
+            _longestWait = Math.Max(_longestWait ?? 0, Math.Round(wait, 1));
         SimulatedTime += result.SimulatedTime;
         foreach (var (name, isReached) in result.Situations)
             _situations[name] = _situations.GetValueOrDefault(name) + (isReached ? 1 : 0);

@@ -14,6 +14,7 @@ internal static class SweepFigures
     [
         .. Wrap("Simulated", Simulated(sweep)),
         .. Wrap("Faults", Faults(sweep)),
+        .. Wrap("Waited", LongestWait(sweep)),
         .. Restarts(sweep.Restarts),
         .. RareSituations(sweep, situations),
         .. Wrap("Took", Cost(sweep)),
@@ -46,6 +47,10 @@ internal static class SweepFigures
             .Select(fault => CountFaults(fault.Value, SweepReport.NameOf(fault.Key)))
             .DefaultIfEmpty("none");
     }
+
+    private static IEnumerable<string> LongestWait(SweepResult sweep) => sweep.LongestWait is { } wait
+        ? [string.Create(CultureInfo.InvariantCulture, $"at most {wait:F1} election timeouts at a healthy majority")]
+        : [];
 
     private static List<string> RareSituations(SweepResult sweep, SituationDetail detail)
     {

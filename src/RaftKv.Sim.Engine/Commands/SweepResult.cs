@@ -47,6 +47,10 @@ internal sealed record SweepResult
     public required double CpuSeconds { get; init; }
     public required double WallSeconds { get; init; }
 
+    /// <inheritdoc cref="SeedResult.LongestWait"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public double? LongestWait { get; init; }
+
     /// <summary>The same whenever the same code runs the same seeds, in any order and on any machine.</summary>
     public required string Hash { get; init; }
 
@@ -121,6 +125,7 @@ internal sealed record SweepResult
             Operations = shards.Sum(shard => shard.Operations),
             UnknownOperations = shards.Sum(shard => shard.UnknownOperations),
             Elections = shards.Sum(shard => shard.Elections),
+            LongestWait = shards.Max(shard => shard.LongestWait),
             Events = shards.Sum(shard => shard.Events),
             // Ticks have 7 digits. With fewer, the shards would not add up.
             SimSeconds = Math.Round(shards.Sum(shard => shard.SimSeconds), 7),

@@ -59,6 +59,9 @@ internal sealed record SeedResult
     /// <summary>The leaders that were elected, if the scenario counts them.</summary>
     public int Elections { get; init; }
 
+    /// <summary>The longest wait at a healthy majority, in election timeouts; null: nobody has timed it.</summary>
+    public double? LongestWait { get; init; }
+
     public TimeSpan SimulatedTime { get; init; }
 
     /// <summary>How often each <see cref="CountedFault"/> has struck.</summary>

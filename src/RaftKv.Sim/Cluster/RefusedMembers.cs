@@ -24,9 +24,10 @@ internal static class RefusedMembers
         member.Node.Memory.LimitBytes < leader.Node.Memory.LimitBytes
         && leader.Node.Peers.LackOfMemory(member.Replica.Raft.Id, leader.Replica) is not null;
 
-    /// <summary>A learner may run an older release than the one that the cluster has recorded.</summary>
+    /// <summary>The seed may keep a learner on an older release than the cluster has recorded.</summary>
     private static bool IsTooOld(SimCluster cluster, KvServer member, KvServer leader) =>
-        !leader.Replica.Raft.Configuration.IsVoter(member.Replica.Raft.Id)
+        cluster.KeepsOlderRelease(member.Node.Options.Id.Value)
+        && !leader.Replica.Raft.Configuration.IsVoter(member.Replica.Raft.Id)
         && member.Node.Options.Versions.Newest < cluster.Current.Groups[0].RecordedProtocol;
 
     /// <summary>

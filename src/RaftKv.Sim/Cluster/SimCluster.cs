@@ -134,10 +134,13 @@ internal sealed class SimCluster
         return cluster;
     }
 
+    /// <summary>Whether a server has an older release that nobody upgrades.</summary>
+    public bool KeepsOlderRelease(int id) => (_configuration.Raft.OlderServers >> id & 1) == 1;
+
     /// <summary>Creates a machine that no fault hits and no client knows.</summary>
     public Machine NewMachine(string address, int id)
     {
-        var isOlder = (_configuration.Raft.OlderServers >> id & 1) == 1;
+        var isOlder = KeepsOlderRelease(id);
         var machine = new Machine(_world, address, id, OptionsOf)
         {
             Protocol = _configuration.Operator?.FirstProtocol

@@ -1,4 +1,3 @@
-using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -7,14 +6,13 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Makes the disk of one server hang for a while: no operation fails, and none completes. Half of the time it is the
-/// leader's disk. If the seed has no other faults, the cluster must go on committing what clients write.
+/// leader's disk.
 /// </summary>
-internal sealed class DiskHangFaults(
-    SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload clients)
+internal sealed class DiskHangFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.Faults.DiskHangEvery, Lanes.DiskHangs)
 {
-    // The time for noticing the hang and electing another leader, in election time-outs.
-    private const int Patience = 12;
+    // In election time-outs.
+    private const int LongHang = 24;
 
     // A server that is further behind has not recovered from its own hang. It may receive one entry per round trip.
     private const int LagMost = 10;
@@ -24,7 +22,7 @@ internal sealed class DiskHangFaults(
     protected override void Strike()
     {
         var length = configuration.ElectionTimeout * (configuration.ClusterFaults.OnlyDisksHang
-            ? 2 * Patience
+            ? LongHang
             : 1 + Choose.Choose("length of the hang", 10));
         var victim = cluster.Hosts[Choose.Choose("victim", cluster.Hosts.Count)];
         if (Choose.Choose("leader", 2) == 1 && cluster.Leader(Choose) is { } leader)
@@ -40,16 +38,7 @@ internal sealed class DiskHangFaults(
         World.Scheduler.Record(
             null, TraceKind.Fault, victim.Index, length.Ticks,
             $"{victim}: its disk hangs for {Seconds.Duration(length)}");
-        if (configuration.ClusterFaults.OnlyDisksHang)
-            Later(configuration.ElectionTimeout * Patience, () => DemandProgress(Commit(), World.Scheduler.NowTicks));
     }
-
-    private void DemandProgress(long before, long since) => Later(configuration.ElectionTimeout * Patience, () =>
-    {
-        if (Commit() == before && clients is ClerkWorkload clerks && clerks.WaitsForWrite(since))
-            World.Fail("progress while one disk hangs", $"no entry after index {before} was committed for "
-                + Seconds.Duration(configuration.ElectionTimeout * Patience));
-    });
 
     private IEnumerable<long> Commits => Enumerable.Range(0, cluster.Hosts.Count)
         .Select(host => cluster.ServerOn(host)?.Replica.Raft.CommitIndex.Value ?? 0);

@@ -29,8 +29,9 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
-    internal override IReadOnlyList<string> Focuses =>
-        tested is null ? ["consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck"] : [];
+    internal override IReadOnlyList<string> Focuses => tested is null
+        ? ["consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability"]
+        : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
@@ -38,6 +39,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
         { Bottleneck: not null } => "bottleneck",
+        { Availability: not null } => "availability",
         { Operator: not null } => "operator",
         { Etcd: not null } => "etcd",
         { Operations: not null } => "operations",

@@ -83,6 +83,7 @@ internal sealed record AvailabilitySettings
             {
                 Delivery = [DeliveryMode.Ordered, DeliveryMode.ByteStream],
                 HasLearner = service == Service.Shards ? [false] : [false, true],
+                SpareDiskBytes = OneIn(4, 200, 5000),
                 Upgrades = [false, HasSpareVoter],
             },
         };

@@ -27,7 +27,7 @@ internal sealed record ClusterFaultSettings
     /// <summary>Mean time between slow links; zero: none.</summary>
     public TimeSpan SlowLinkEvery { get; init; }
 
-    /// <summary>True if there are no other faults. Then the cluster must make progress while a disk hangs.</summary>
+    /// <summary>True for long hangs without other faults, in the schedules of releases up to 0.7.0.</summary>
     public bool OnlyDisksHang { get; init; }
 
     /// <summary>Mean time until one server loses its disk for good; zero: never.</summary>

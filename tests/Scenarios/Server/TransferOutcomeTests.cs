@@ -50,6 +50,30 @@ public sealed class TransferOutcomeTests
     });
 
     [Fact]
+    public void A_transfer_to_any_voter_is_rejected_if_nobody_is_elected() => Run(async (_, cluster) =>
+    {
+        PauseWhenLeaderStepsDown(cluster, [.. cluster.Servers.Except([cluster.Leader])]);
+        await using var clerk = cluster.NewClerk();
+
+        await Fails.WithAsync<KvRejectedException>("no new leader", () => clerk.TransferLeadershipAsync().AsTask());
+    });
+
+    [Fact]
+    public void A_transfer_succeeds_although_the_successor_hands_back_at_once() => Run(async (rig, cluster) =>
+    {
+        var leader = cluster.Leader.Replica.Raft;
+        var successor = cluster.Follower.Replica;
+        var firstTerm = leader.Term;
+        successor.Notices.LeaderFound += () => _ = successor.TransferAsync(leader.Id);
+        await using var clerk = cluster.NewClerk();
+
+        await clerk.TransferLeadershipAsync(successor.Raft.Id.Value);
+
+        await Task.Delay(leader.Options.HeartbeatInterval, clerk.Time);
+        Assert.Equal((Role.Leader, firstTerm.Next.Next), (leader.Role, leader.Term));
+    });
+
+    [Fact]
     public void A_transfer_to_an_unknown_node_says_so() => Run(async (_, cluster) =>
     {
         await using var clerk = cluster.NewClerk();

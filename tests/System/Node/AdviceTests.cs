@@ -36,7 +36,9 @@ public sealed class AdviceTests : IDisposable
     {
         await RunAsync(ExitCode.Good, ["init", .. Node]);
 
-        Assert.Contains("Stop all old nodes first", await RunAsync(ExitCode.Good, ["recover", .. Node]));
+        var review = await RunAsync(ExitCode.Good, ["recover", .. Node]);
+        Assert.Contains("Stop all old nodes first", review);
+        Assert.Contains("Authentication is OFF", review);
     }
 
     [Fact]

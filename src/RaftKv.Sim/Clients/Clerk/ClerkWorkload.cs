@@ -114,10 +114,6 @@ internal sealed class ClerkWorkload : IWorkload
         _clients.ForEach(client => client.Stop());
     }
 
-    /// <summary>Whether a write that began by a time still waits for its answer.</summary>
-    public bool WaitsForWrite(long sinceTicks) => Calls.SelectMany(calls => calls.Open)
-        .Any(call => call.At.Ticks <= sinceTicks && !call.Request.IsReadOnly);
-
     /// <summary>Gives each client a new Clerk, with the present addresses.</summary>
     public void Reconnect() => _clients.ForEach(client => client.Run(client.ReconnectAsync));
 

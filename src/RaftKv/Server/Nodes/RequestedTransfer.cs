@@ -12,8 +12,6 @@ internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId 
     /// <summary>The election time-outs for the successor's election, and for the next one if it loses.</summary>
     private const int TimeoutsForElection = 4;
 
-    private static readonly TimeSpan _lookInterval = TimeSpan.FromMilliseconds(10);
-
     public async Task<KvReply> RunAsync() => await replica.TransferAsync(successor) switch
     {
         TransferStatus.Done => Judge(await WaitForLeaderAsync()),
@@ -37,24 +35,22 @@ internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId 
 
     /// <summary>A leader steps down when its successor asks for votes, so the election is still open then.</summary>
     /// <returns>The winner; none if this server does not hear of one in time.</returns>
-    private async Task<NodeId> WaitForLeaderAsync()
-    {
-        var time = node.Platform.Time;
-        var began = time.GetTimestamp();
-        var limit = TimeoutsForElection * replica.ElectionTimeout;
-        while (replica.Raft.Leader == NodeId.None && !replica.IsStopped && time.GetElapsedTime(began) < limit)
-            await Task.Delay(_lookInterval, time);
-        return replica.Raft.Leader;
-    }
+    private async Task<NodeId> WaitForLeaderAsync() => replica.IsStopped
+        ? replica.Raft.Leader
+        : await replica.Silence.WaitForLeaderAsync(TimeoutsForElection * replica.ElectionTimeout);
 
     private KvReply Judge(NodeId leader)
     {
-        // Without a named successor, stepping down is enough. A retry would depose the next leader, too.
+        if (leader == NodeId.None)
+        {
+            // Without a named successor, a retry would depose the next leader, too.
+            var status = successor == NodeId.None ? KvStatus.Rejected : KvStatus.Busy;
+            return new KvReply(status, "the leader has stepped down, but knows no new leader yet");
+        }
+
         var isDone = successor == NodeId.None ? leader != replica.Raft.Id : leader == successor;
         if (isDone)
             return new KvReply(KvStatus.Ok);
-        if (leader == NodeId.None)
-            return new KvReply(KvStatus.Busy, "it has stepped down, but knows no new leader yet");
         // A referral would make the client try again, and each lost election stops all writes.
         return new KvReply(KvStatus.Rejected, $"the chosen server did not take over; {leader.Name} was elected");
     }

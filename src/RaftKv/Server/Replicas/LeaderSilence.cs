@@ -12,6 +12,7 @@ namespace RaftKv.Server;
 internal sealed class LeaderSilence(Raft raft, TimeProvider time, Func<long> now)
 {
     private readonly LinkedList<TaskCompletionSource> _waiting = [];
+    private TaskCompletionSource<NodeId>? _nextLeader;
 
     /// <summary>Waits until the replica hears a leader or leads, but no longer than an election time-out.</summary>
     /// <param name="longest">A further limit of the wait.</param>
@@ -27,15 +28,47 @@ internal sealed class LeaderSilence(Raft raft, TimeProvider time, Func<long> now
         node.List?.Remove(node);
     }
 
+    /// <summary>Returns the first leader that the replica knows from now on, however briefly that one leads.</summary>
+    /// <returns>None if the time runs out, or the replica stops.</returns>
+    public async Task<NodeId> WaitForLeaderAsync(TimeSpan longest)
+    {
+        if (raft.Leader != NodeId.None)
+            return raft.Leader;
+        _nextLeader ??= new TaskCompletionSource<NodeId>();
+        try
+        {
+            return await _nextLeader.Task.WaitAsync(longest, time);
+        }
+        catch (TimeoutException)
+        {
+            return NodeId.None;
+        }
+    }
+
     /// <summary>Ends the waits if the turn has brought a leader.</summary>
     public void TurnEnded()
     {
+        if (raft.Leader != NodeId.None)
+            ReportLeader();
         if (_waiting.Count > 0 && !raft.MissesLeader(now()))
-            Release();
+            EndSilence();
     }
 
     /// <summary>Ends all waits.</summary>
     public void Release()
+    {
+        ReportLeader();
+        EndSilence();
+    }
+
+    private void ReportLeader()
+    {
+        var next = _nextLeader;
+        _nextLeader = null;
+        next?.SetResult(raft.Leader);
+    }
+
+    private void EndSilence()
     {
         while (_waiting.First is { } first)
         {
