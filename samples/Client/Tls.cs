@@ -8,7 +8,8 @@ internal static class Tls
 {
     public static async Task RunAsync(string[] args)
     {
-        await using var clerk = RaftKvClient.Connect(RaftKvClient.Options("db1.example:7001") with
+        const string Store = "db1.example:7001,db2.example:7001,db3.example:7001";
+        await using var clerk = RaftKvClient.Connect(RaftKvClient.Options(Store) with
         {
             OperationTimeout = TimeSpan.FromSeconds(5),
             Tls = new TlsOptions { CaFile = "ca.crt", CertFile = "alice.crt", KeyFile = "alice.key" },

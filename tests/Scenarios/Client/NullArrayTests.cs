@@ -40,7 +40,7 @@ public sealed class NullArrayTests
         var clerk = store.Clerk;
 
         Assert.Equal(matches, (await clerk.CompareAndSwapAsync("a", expected, _bytes)).Swapped);
-        Assert.Equal(matches, (await ((IClerk)clerk).CompareAndSwapAsync("b", expected, _bytes)).Swapped);
+        Assert.Equal(matches, (await ((IClerk)clerk).CompareAndSwapAsync("b", expected?.AsMemory(), _bytes)).Swapped);
         Assert.Equal(matches, (await clerk.ExecuteAsync(KvRequest.CompareAndSwap("c", expected, _bytes))).Succeeded);
         Assert.Equal(matches, (await clerk.TransactAsync(new([new("d", expected?.AsMemory())], [], []))).Succeeded);
     }
