@@ -92,6 +92,12 @@ public sealed class RaftNode : IDisposable
     /// <summary>See <see cref="ClusterIncarnation.Id"/>.</summary>
     internal ulong Incarnation => _incarnation?.Id ?? 0;
 
+    /// <inheritdoc cref="ClusterIncarnation.IsDecidedDurably"/>
+    internal bool HasEnteredCluster => _incarnation?.IsDecidedDurably ?? true;
+
+    /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
+    internal Func<Hello, ulong, bool> MayEnterLate { get; set; } = static (_, _) => true;
+
     internal RaftNodeOptions Options => _options;
 
     internal MemoryAccount Memory { get; }
@@ -111,6 +117,8 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>The permissions of clients; <see langword="null"/>: they may do everything.</summary>
     public IClientAccess? Access { get; set; }
+
+    internal bool HasEtcdApi { get; set; }
 
     internal RpcServer Rpc { get; }
 
@@ -348,6 +356,12 @@ public sealed class RaftNode : IDisposable
     {
         if (!_identity.Admit(sender.Founding))
             return null;
+        if (_incarnation?.HasBegunWithoutNode(stamp) == true && !MayEnterLate(sender, stamp.Incarnation))
+        {
+            Find(group)?.Raft.NoteRefused(message, "the sender's cluster may know this member with other data");
+            return null;
+        }
+
         var verdict = _incarnation?.Judge(group, message, stamp) ?? IncarnationVerdict.Pass;
         if (verdict != IncarnationVerdict.Pass)
         {
