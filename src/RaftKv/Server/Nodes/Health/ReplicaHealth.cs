@@ -54,11 +54,12 @@ internal sealed class ReplicaHealth
         _ => "no leader is known",
     };
 
-    /// <summary>Waits until the present end of the log is committed or replaced by another leader's entries.</summary>
+    /// <summary>Waits until the commit index advances, or no entry is left to commit.</summary>
     private async Task<string?> CommitAsync()
     {
-        var (raft, last) = (Replica.Raft, Replica.Raft.LastIndex);
-        while (raft.CommitIndex < last && raft.LastIndex >= last && !Replica.IsStopped)
+        var raft = Replica.Raft;
+        var next = raft.CommitIndex.Next;
+        while (raft.CommitIndex < next && raft.LastIndex >= next && !Replica.IsStopped)
             await Task.Delay(_pollInterval, _node.Time);
         return Replica.IsStopped ? "the node has stopped" : null;
     }
