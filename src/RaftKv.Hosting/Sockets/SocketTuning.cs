@@ -15,6 +15,12 @@ internal static class SocketTuning
     /// <summary>Linux's <c>TCP_USER_TIMEOUT</c>.</summary>
     private const int UserTimeoutOption = 18;
 
+    /// <summary>Linux's <c>TCP_NOTSENT_LOWAT</c>. It does not limit the bytes in flight.</summary>
+    private const int UnsentLimitOption = 25;
+
+    /// <summary>The kernel still sends these bytes when the process hangs, and they pass for signs of life.</summary>
+    private const int MostUnsentBytes = 32 * 1024;
+
     /// <summary>Windows' <c>SIO_TCP_INITIAL_RTO</c>.</summary>
     private const int InitialRtoControl = unchecked((int)0x98000011);
 
@@ -35,6 +41,8 @@ internal static class SocketTuning
             return;
         var milliseconds = BitConverter.GetBytes((int)peerTimeout.TotalMilliseconds);
         Try(() => socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UserTimeoutOption, milliseconds));
+        var unsentBytes = BitConverter.GetBytes(MostUnsentBytes);
+        Try(() => socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, UnsentLimitOption, unsentBytes));
     }
 
     /// <summary>Makes Windows report at once that nothing listens at an address of this machine.</summary>
