@@ -71,6 +71,18 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
             DialQuickly();
     }
 
+    /// <summary>
+    /// Replaces a connection to an earlier process of the peer. If that process's host is gone, nobody resets the
+    /// connection, and TCP takes seconds to give up. A connection to the present process stays, however slow it is.
+    /// </summary>
+    public void PeerDialledIn(long startedAt)
+    {
+        if (!_dialer.LeadsToProcessBefore(startedAt))
+            return;
+        _dialer.Abandon("the peer has restarted");
+        _dialer.DialNow();
+    }
+
     /// <summary>Sends a message of a group if the peer is reachable.</summary>
     /// <returns><see langword="false"/> if the message was dropped.</returns>
     public bool Send(in Message message, GroupId group = default, IncarnationStamp stamp = default)

@@ -84,6 +84,10 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     /// <summary>The time since the last failure.</summary>
     public TimeSpan SinceFailure => _platform.Time.GetElapsedTime(_failedAt);
 
+    /// <summary>Whether the connection leads to a process of the peer that started before this time.</summary>
+    public bool LeadsToProcessBefore(long startedAt) =>
+        IsReady && _welcome.StartedAt > 0 && _welcome.StartedAt < startedAt;
+
     /// <summary>Ends the pause after a failure, and dials.</summary>
     public void DialNow()
     {

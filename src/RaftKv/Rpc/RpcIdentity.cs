@@ -38,6 +38,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>See <see cref="Hello.MemoryBytes"/>.</summary>
     public long MemoryBytes { get; init; }
 
+    /// <summary>See <see cref="Hello.StartedAt"/>.</summary>
+    public long StartedAt { get; init; }
+
     /// <summary>The protocol versions that this side supports.</summary>
     public ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
@@ -57,6 +60,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
         IsEtcdApi = IsEtcdApi,
         ProgressInterval = ProgressInterval,
         MemoryBytes = MemoryBytes,
+        StartedAt = StartedAt,
         Incarnation = Incarnation?.Invoke() ?? 0,
     };
 

@@ -58,8 +58,8 @@ internal sealed class RpcServer : IDisposable
     /// <summary>Called after this server has refused another server's connection.</summary>
     internal Action<RefusedServer> Refused { get; init; } = static _ => { };
 
-    /// <summary>Called with the id and the address of each dialler that is welcomed.</summary>
-    internal Action<NodeId, string> Welcomed { get; init; } = static (_, _) => { };
+    /// <summary>Called with the hello of each dialler that is welcomed.</summary>
+    internal Action<Hello> Welcomed { get; init; } = static _ => { };
 
     internal RpcOptions Options { get; }
 

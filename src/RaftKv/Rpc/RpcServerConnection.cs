@@ -290,7 +290,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (hello.ProgressInterval > TimeSpan.Zero && version >= ProtocolVersions.WithProgress)
             _reporter = new ProgressReporter(this, _server, hello.ProgressInterval);
         Send(WriteWelcome(_server.Frames, hello));
-        _server.Welcomed(hello.From, hello.Address);
+        _server.Welcomed(hello);
         _reader.MaxBodyBytes = _server.Options.MaxBodyBytes;
         _strangerTimer.Dispose();
         return null;
@@ -306,7 +306,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         var (founding, incarnation) = asks ? _server.NamedCluster : default;
         _provisionalCluster = asks && _server.Founding() == 0 ? (founding, incarnation) : null;
         var version = _server.Self.Versions.CommonWith(hello.Versions)!.Value;
-        return Hello.WriteWelcome(frames, version, founding, incarnation);
+        var startedAt = hello.From == NodeId.None ? 0 : _server.Self.StartedAt;
+        return Hello.WriteWelcome(frames, version, founding, incarnation, startedAt);
     }
 
     private void Refuse(ReadOnlySpan<byte> frame, string logged)

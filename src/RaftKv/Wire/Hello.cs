@@ -38,6 +38,9 @@ internal sealed record Hello(
     /// <summary>How often a client wants a <see cref="ProgressReport"/>; zero: never.</summary>
     public TimeSpan ProgressInterval { get; init; }
 
+    /// <summary>When the dialling server started, in ticks of its own clock; 0 if it does not say it.</summary>
+    public long StartedAt { get; init; }
+
     /// <summary>Creates the frame.</summary>
     public ReadOnlySpan<byte> Write(FrameWriter frames) =>
         Body.Write(frames, FrameKind.Hello, 0, new Protocol.Hello
@@ -53,6 +56,7 @@ internal sealed record Hello(
             Sharded = IsSharded,
             Life = Incarnation,
             EtcdApi = IsEtcdApi,
+            StartedAt = StartedAt,
             ProgressMs = uint.CreateSaturating(Math.Ceiling(ProgressInterval.TotalMilliseconds)),
         });
 
@@ -82,6 +86,7 @@ internal sealed record Hello(
                 IsSharded = parsed.Sharded,
                 Incarnation = parsed.Life,
                 IsEtcdApi = parsed.EtcdApi,
+                StartedAt = parsed.StartedAt,
                 ProgressInterval = TimeSpan.FromMilliseconds(parsed.ProgressMs),
             };
         return hello is not null;
@@ -89,9 +94,15 @@ internal sealed record Hello(
 
     /// <summary>Creates the frame that welcomes a dialler and selects the protocol version.</summary>
     public static ReadOnlySpan<byte> WriteWelcome(
-        FrameWriter frames, int version, ulong founding = 0, ulong incarnation = 0)
+        FrameWriter frames, int version, ulong founding = 0, ulong incarnation = 0, long startedAt = 0)
     {
-        var reply = new Protocol.HelloReply { Version = (uint)version, Founding = founding, Life = incarnation };
+        var reply = new Protocol.HelloReply
+        {
+            Version = (uint)version,
+            Founding = founding,
+            Life = incarnation,
+            StartedAt = startedAt,
+        };
         return Body.Write(frames, FrameKind.HelloReply, 0, reply);
     }
 
@@ -109,7 +120,7 @@ internal sealed record Hello(
         if (!Body.TryParse(_reply, body, out var parsed, out error))
             return false;
         refusal = parsed.HasRefusal ? parsed.Refusal : null;
-        welcome = new Welcome((int)parsed.Version, parsed.Founding, parsed.Life);
+        welcome = new Welcome((int)parsed.Version, parsed.Founding, parsed.Life, parsed.StartedAt);
         return true;
     }
 }

@@ -64,6 +64,11 @@ internal sealed class PeerLinks(
         }
     }
 
+    /// <summary>Tells the link to a node that this node has opened a connection.</summary>
+    public void DialledIn(Hello peer) =>
+        _links.Find(link => link.Server == peer.From && link.Address == peer.Address).Link
+            ?.PeerDialledIn(peer.StartedAt);
+
     /// <summary>Counts a message from a node.</summary>
     public void CountReceived(Wire.Hello sender, int bytes)
     {

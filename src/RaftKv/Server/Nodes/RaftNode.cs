@@ -47,6 +47,7 @@ public sealed class RaftNode : IDisposable
         var self = new RpcIdentity(options.ClusterId, options.Id, options.Address)
         {
             MemoryBytes = Memory.LimitBytes,
+            StartedAt = platform.Time.GetUtcNow().UtcTicks,
             Versions = options.Versions,
             LeastProtocol = () => _peers.LeastProtocol,
             WhyRefuseServer = _peers.WhyRefuse,
@@ -65,7 +66,11 @@ public sealed class RaftNode : IDisposable
             IsMember = id => _groups.Values.Any(
                 replica => replica.Raft.Configuration.Members.Any(member => options.NodeOf(member.Id) == id)),
             Refused = RefusedServers.Add,
-            Welcomed = RefusedServers.Forget,
+            Welcomed = peer =>
+            {
+                RefusedServers.Forget(peer.From, peer.Address);
+                Links.DialledIn(peer);
+            },
         };
         Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);

@@ -1,0 +1,30 @@
+using RaftKv.Consensus;
+using RaftKv.Rpc;
+using RaftKv.Scenarios.Rigs;
+using RaftKv.Scenarios.Server;
+using Xunit;
+
+namespace RaftKv.Scenarios.Rpc;
+
+public sealed class RestartedPeerTests
+{
+    [Theory]
+    [InlineData(1, false)]
+    [InlineData(0, true)]
+    [InlineData(-1, true)]
+    public void A_connection_stays_unless_a_later_process_of_its_peer_dials_in(int laterTicks, bool stays) =>
+        BacklogLab.Run(async lab =>
+        {
+            var follower = lab.Followers[0].Node.Rpc;
+            var connections = follower.Accepted.All.Where(connection => connection.IsMember).ToList();
+            var process = follower.Self with { StartedAt = follower.Self.StartedAt + laterTicks };
+            var address = lab.Leader.Node.Options.Address;
+            using var channel = new RpcChannel(lab.Rig.Platform, process, address, NodeId.None, new());
+
+            await channel.CallAsync(new StatusRequest(), Rig.Moment, default);
+            await lab.Rig.SleepAsync(Rig.Moment);
+
+            Assert.Equal(stays, !connections.Exists(connection => connection.IsClosed));
+            Assert.Null(lab.Leader.Node.Links.WhyUnreachable(process.Node));
+        });
+}
