@@ -4,6 +4,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
+using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
 namespace RaftKv.Etcd.Calls;
@@ -13,7 +14,7 @@ namespace RaftKv.Etcd.Calls;
 /// and counts every response in its <see cref="ExitQueue"/> until the connection has taken it.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "The source has no timer, and its token is used after the end.")]
-internal abstract class Call : IClientFlow
+internal abstract class Call : IClientFlow, IWriteCaller
 {
     private readonly CancellationTokenSource _ending = new();
     private EtcdException? _reason;
@@ -75,6 +76,12 @@ internal abstract class Call : IClientFlow
     /// <summary>The version at which <see cref="CallAccess.PermitAsync"/> has last judged the call; 0: never.</summary>
     public int PermittedAt { get; set; }
 
+    /// <summary>The rules that have permitted the call's write; <see langword="null"/> if it has none.</summary>
+    public CallAccess? PermittedBy { get; set; }
+
+    /// <summary>Why that write was not attempted again; <see langword="null"/> while it is permitted.</summary>
+    public EtcdException? Denial { get; private set; }
+
     /// <summary>The user that <see cref="Access"/> has found. It stays if the call itself ends the login.</summary>
     public string? User { get; private set; }
 
@@ -105,6 +112,12 @@ internal abstract class Call : IClientFlow
 
     /// <summary>Connects the call to the member's services, once its method is known.</summary>
     public void Begin(CallSetup setup) => _setup = setup;
+
+    bool IWriteCaller.MayStill(KvRequest write)
+    {
+        Denial = PermittedBy?.WhyDeniedNow(write, this);
+        return Denial is null;
+    }
 
     /// <summary>Ends the call. The first reason counts.</summary>
     public void Cancel(EtcdException? reason = null)

@@ -221,7 +221,7 @@ internal sealed class Store
 
     /// <summary>Waits for the Clerk, and words its failure for etcd's clients.</summary>
     /// <exception cref="EtcdException">The cluster refused the request, or there was no leader in time.</exception>
-    public async ValueTask<T> AskAsync<T>(Task<T> answer, CancellationToken cancellationToken, bool isWrite = false)
+    public async ValueTask<T> AskAsync<T>(Task<T> answer, CancellationToken cancellationToken, KvRequest? write = null)
     {
         try
         {
@@ -230,6 +230,10 @@ internal sealed class Store
         catch (ClerkException) when (cancellationToken.IsCancellationRequested)
         {
             throw new OperationCanceledException(cancellationToken);
+        }
+        catch (KvRejectedException) when (write?.Caller is Call { Denial: { } denial })
+        {
+            throw denial;
         }
         catch (ClerkException failure)
         {
@@ -243,8 +247,8 @@ internal sealed class Store
         {
             // As in etcd, a write that times out is a failed proposal of this member. A refusal is a result.
             var hasResult = answer.IsCompletedSuccessfully || answer.Exception?.InnerException is KvRejectedException;
-            if (isWrite && !hasResult)
-                Replica.Proposals.CountFailedForwarding();
+            if (write is not null && !hasResult)
+                Replica.Proposals.CountFailed();
         }
     }
 
@@ -255,7 +259,7 @@ internal sealed class Store
         request = OfEtcd(request);
         return LocalReads.Includes(request)
             ? Reads.ReadAsync(request, ReadConsistency.ReadIndex, call: null, cancellationToken)
-            : AskAsync(Clerk.ExecuteAsync(request, cancellationToken).AsTask(), cancellationToken, isWrite: true);
+            : AskAsync(Clerk.ExecuteAsync(request, cancellationToken).AsTask(), cancellationToken, write: request);
     }
 
     /// <summary>Executes a request whose result goes to the client. It waits for room for that result first.</summary>

@@ -15,6 +15,12 @@ internal sealed class CallAccess(Store store, UserRules rules)
     public async ValueTask<KvRequest> PermitAsync(KvRequest request, Call call)
     {
         call.PermittedAt = rules.Version;
+        if (WriteLanes.Of(request) != WriteLane.None)
+        {
+            call.PermittedBy = this;
+            request.Caller = call;
+        }
+
         if (call.Access is not { } access)
             return request;
         access.Require(request);
@@ -32,6 +38,10 @@ internal sealed class CallAccess(Store store, UserRules rules)
         if (request.IsReadOnly && call.PermittedAt != 0 && call.PermittedAt != rules.Version)
             call.Access?.Require(request);
     }
+
+    /// <summary>Checks a write again if the users have changed. It may have waited before the leader's log.</summary>
+    public EtcdException? WhyDeniedNow(KvRequest write, Call call) =>
+        call.PermittedAt == rules.Version ? null : DenialOf(write, call);
 
     /// <summary>Whether the caller of an open stream may still read a range.</summary>
     public bool MayStillRead(KvScan range, Call call) =>
@@ -90,6 +100,19 @@ internal sealed class CallAccess(Store store, UserRules rules)
         var certified = store.Limits.CertificatesLogIn ? call.CertificateName : null;
         var hasLogin = call.TokenCheckedAt >= rules.SecretVersion;
         return rules.AccessOf(hasLogin ? call.User : certified);
+    }
+
+    private EtcdException? DenialOf(KvRequest write, Call call)
+    {
+        try
+        {
+            RequireStill(call, access => access.Require(write));
+            return null;
+        }
+        catch (EtcdException denial)
+        {
+            return denial;
+        }
     }
 
     private static Access? TryLogIn(Call call)

@@ -14,6 +14,8 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
     /// <summary>The users and roles.</summary>
     public UserRules Rules => rules;
 
+    int IClientAccess.Version => rules.Version;
+
     /// <summary>The users and roles of a node, which apply to all its clients from now on.</summary>
     public static UserRules Apply(KvServer server, NodePlatform platform)
     {

@@ -24,7 +24,8 @@ internal sealed class LocalChannel(
     {
         if (cancellationToken.IsCancellationRequested)
             return Task.FromResult(RpcResult.Failed(RpcOutcome.NotSent, "cancelled before it was sent"));
-        return _calls.WaitAsync(server(command), timeout, cancellationToken);
+        command.IsAbandoned = false;
+        return _calls.WaitAsync(command, server(command), timeout, cancellationToken);
     }
 
     public Task<RpcResult> CallAsync(

@@ -71,7 +71,10 @@ internal sealed class RetryLoop : IDisposable
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
         KvCommand write, ClerkSession session, OperationBudget budget) =>
         SettleAsync(
-            (channel, timeout) => channel.CallAsync(session.WithAcknowledgement(write), timeout, budget.Stop), budget,
+            (channel, timeout) => write.Request.Caller?.MayStill(write.Request) == false
+                ? Task.FromResult(RpcResult.Replied(new KvReply(KvStatus.Rejected, "permission denied")))
+                : channel.CallAsync(session.WithAcknowledgement(write), timeout, budget.Stop),
+            budget,
             isProbed: budget.Servers is null);
 
     /// <summary>Tries one server after another until a response settles the request.</summary>

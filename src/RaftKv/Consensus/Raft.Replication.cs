@@ -10,6 +10,9 @@ public sealed partial class Raft
     private readonly SnapshotPace _pace;
     private bool _isPaced;
 
+    /// <summary>The bytes that count towards <see cref="RaftOptions.MaxUncommittedBytes"/> at a leader.</summary>
+    internal long BacklogBytes => _backlog.Bytes;
+
     private void OnPropose(long number, ReadOnlyMemory<byte> command)
     {
         var status = Role != Role.Leader ? ProposalStatus.NotLeader

@@ -11,9 +11,13 @@ public sealed partial class Raft
     private long _transferDeadline;
     private LogIndex _commitBeforeTransfer;
     private bool _isSuccessorTold;
+    private bool _hadFullLinks;
 
     /// <summary>The next leader during a leadership transfer.</summary>
     public NodeId Successor { get; private set; }
+
+    /// <summary>Whether entries queue on this leader's links to a majority. The driver measures that.</summary>
+    internal bool HasFullLinks { get; set; }
 
     private void OnTransfer(long number, NodeId target)
     {
@@ -37,6 +41,7 @@ public sealed partial class Raft
     {
         (Successor, _transferNumber, _transferTerm, _isSuccessorTold) = (successor, number, Term, false);
         _commitBeforeTransfer = CommitIndex;
+        _hadFullLinks = HasFullLinks;
         RestartTransferTimer();
         // The successor will be elected although the others hear this leader.
         _lease.GiveUp();
@@ -46,12 +51,14 @@ public sealed partial class Raft
 
     /// <summary>
     /// Gives a successor more time while it receives the backlog, for which new writes would wait anyway. One that is
-    /// further behind gets none, because this leader accepts no commands meanwhile.
+    /// further behind gets none, because this leader accepts no commands meanwhile. But followers share a full link
+    /// unevenly, and a transfer is the remedy. Then it is enough that the missing entries are on their way.
     /// </summary>
     private void ExtendTransfer(Progress advancing)
     {
+        var reached = _hadFullLinks ? advancing.Next.Previous : advancing.Match;
         if (advancing.Id == Successor && advancing.State == ReplicationState.Replicate
-            && advancing.Match >= _commitBeforeTransfer)
+            && reached >= _commitBeforeTransfer)
             RestartTransferTimer();
     }
 

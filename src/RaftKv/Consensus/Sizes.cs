@@ -90,6 +90,15 @@ internal sealed record Sizes
     /// <summary>While a connection has more unsent bytes, its reads and watches wait.</summary>
     public int UnsentReplyBytes { get; init; } = 2 * 1024 * 1024;
 
+    /// <summary>A client's connection takes requests while it has fewer unsent bytes, however slow it is.</summary>
+    public int LeastRequestWindowBytes { get; init; } = 64 * 1024;
+
+    /// <summary>So many bytes of unanswered requests can delay a renewal, and are costly to send again.</summary>
+    public int BulkRequestBytes { get; init; } = 64 * 1024;
+
+    /// <summary>Fewer bytes of uncommitted entries are no backlog, however late the heartbeats are.</summary>
+    public int LeastLinkWindowBytes { get; init; } = 16 * 1024;
+
     /// <summary>After so many keys, the other leases wait for the next command, so that a turn is not long.</summary>
     public int ExpiredKeys { get; init; } = 1_000;
 
@@ -126,6 +135,7 @@ internal sealed record Sizes
         RequireWithin(WaitingReplies, 1, int.MaxValue);
         RequireWithin(EvictedBytes, 1, int.MaxValue);
         RequireWithin(ExpiredKeys, 1, int.MaxValue);
+        RequireWithin(LeastRequestWindowBytes, 1, int.MaxValue);
     }
 
     /// <summary>Lists the relations between the sizes that do not hold.</summary>

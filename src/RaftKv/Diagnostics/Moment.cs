@@ -85,6 +85,24 @@ internal enum Moment : long
 
     /// <summary>A follower finds that the process of its leader has ended.</summary>
     LeaderGone = 1L << 40,
+
+    /// <summary>A write begins to wait before the leader's log.</summary>
+    WriteWaits = 1L << 50,
+
+    /// <summary>A leader drops such a write, because its caller has gone.</summary>
+    WriteDropped = 1L << 51,
+
+    /// <summary>A request begins to wait in its client, because the open connection has enough to send.</summary>
+    RequestWaits = 1L << 52,
+
+    /// <summary>A client drops such a request as not sent.</summary>
+    RequestDropped = 1L << 53,
+
+    /// <summary>Such a write gets the referral that an earlier one has got.</summary>
+    RequestRedirected = 1L << 54,
+
+    /// <summary>A request passes the others on a second connection.</summary>
+    RequestPasses = 1L << 55,
 }
 
 /// <summary>Tells the simulator about moments, so that it can aim faults at them. Elsewhere, nobody listens.</summary>

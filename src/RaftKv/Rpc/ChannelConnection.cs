@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Wire;
@@ -13,6 +14,7 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
 {
     private readonly TimeProvider _time;
     private readonly RpcOptions _options;
+    private readonly WireNumbers _numbers;
     private readonly RequestQueue _requests;
     private readonly CallProgress _progress;
     private ulong _lastCorrelation;
@@ -20,17 +22,22 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     // Since when a response is overdue; null if no call has timed out since anything has arrived.
     private long? _overdueSince;
 
+    // The cancellations since anything has arrived. Unlike requests on their way, they do not explain a silence.
+    private long _cancellationBytes;
+
     // When anything last arrived, and the newest call at that time.
     private (long At, ulong Correlation) _lastArrival;
 
     public ChannelConnection(
-        NodePlatform platform, RpcIdentity self, string address, NodeId expected, RpcOptions options)
+        NodePlatform platform, RpcIdentity self, string address, NodeId expected, RpcOptions options,
+        Func<ulong> takeCorrelation)
     {
         _time = platform.Time;
         _options = options;
         Dialer = new RpcDialer(platform, self, address, expected, options, this);
         Calls = new PendingCalls(platform, this);
-        _requests = new RequestQueue(Dialer, _time, options.MaxWaitingBytes);
+        _numbers = new WireNumbers(takeCorrelation);
+        _requests = new RequestQueue(Dialer, _time, options, _numbers);
         _progress = new CallProgress(_time);
         LongPolls = new LongPolls(platform.Time);
     }
@@ -44,6 +51,9 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     /// <summary>The length of the requests of all <see cref="Calls"/>.</summary>
     public long RequestBytes { get; private set; }
 
+    /// <summary>Whether requests wait because the open connection has enough to send.</summary>
+    public bool HasQueuedRequests => Dialer.IsReady && _requests.Count > 0;
+
     /// <summary>Whether the server has answered any call in time.</summary>
     public bool HasAnswered { get; private set; }
 
@@ -55,7 +65,8 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     /// link may only be slow, and TCP notices if it is dead.
     /// </summary>
     public bool IsSilentFor(TimeSpan time) =>
-        _overdueSince is { } since && _time.GetElapsedTime(since) >= time && Dialer.UnsentBytes == 0;
+        _overdueSince is { } since && _time.GetElapsedTime(since) >= time
+        && Dialer.UnsentBytes <= _cancellationBytes;
 
     /// <inheritdoc cref="CallProgress.IsReportedBy"/>
     public bool HasReportOf(string member, TimeSpan within) => _progress.IsReportedBy(member, within);
@@ -93,9 +104,10 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     public void Received(in Frame frame)
     {
         string? error = null;
+        var correlation = _numbers.CallOf(frame.Correlation);
         NoteArrival();
-        HasAnswered |= Calls.Contains(frame.Correlation);
-        LongPolls.Remove(frame.Correlation);
+        HasAnswered |= Calls.Contains(correlation);
+        LongPolls.Remove(correlation);
         if (frame.Kind is FrameKind.Response or FrameKind.Rejection && Calls.Count > 0)
             _progress.AdvanceAfter(frame.Correlation);
         switch (frame.Kind)
@@ -105,19 +117,19 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
                     _progress.Add(report);
                 break;
             // Only its call knew the format of a late response.
-            case FrameKind.Response when HasEnded(frame.Correlation):
+            case FrameKind.Response when HasEnded(correlation):
                 break;
-            case FrameKind.Response when Calls.RequestOf(frame.Correlation).ExpectsBytes:
+            case FrameKind.Response when Calls.RequestOf(correlation).ExpectsBytes:
                 Calls.Complete(
-                    frame.Correlation, new RpcResult(RpcOutcome.Replied, null, null) { Body = frame.Body.ToArray() });
+                    correlation, new RpcResult(RpcOutcome.Replied, null, null) { Body = frame.Body.ToArray() });
                 break;
             case FrameKind.Response:
                 if (ReplyCodec.TryRead(frame.Body, out var reply, out error))
-                    Answer(frame.Correlation, reply);
+                    Answer(correlation, reply);
                 break;
             case FrameKind.Rejection:
                 if (ReplyCodec.TryReadRejection(frame.Body, out var reason, out error))
-                    Calls.Complete(frame.Correlation, RpcResult.Failed(RpcOutcome.Rejected, reason));
+                    Calls.Complete(correlation, RpcResult.Failed(RpcOutcome.Rejected, reason));
                 break;
             case FrameKind.HelloReply:
                 break;
@@ -137,7 +149,12 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     }
 
     /// <inheritdoc/>
-    public long? AdvancedAt(ulong correlation, bool isOnlyServer) => _progress.AdvancedAt(correlation, isOnlyServer);
+    public long? AdvancedAt(ulong correlation, bool isOnlyServer)
+    {
+        // A queued request is behind all that were sent.
+        var number = _requests.Contains(correlation) ? ulong.MaxValue : _numbers.NumberOf(correlation);
+        return _progress.AdvancedAt(number, isOnlyServer);
+    }
 
     /// <inheritdoc/>
     public RpcResult Ending(ulong correlation, in CallRequest request, in RpcResult result)
@@ -147,14 +164,18 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
             _progress.Clear();
         if (result is { Outcome: RpcOutcome.TimedOut, KeepsServer: false } && Dialer.IsReady)
             _overdueSince ??= DueAt(correlation);
-        if (_requests.Remove(correlation))
+        var hasCallerGone = result.Outcome is RpcOutcome.TimedOut or RpcOutcome.Cancelled;
+        if (_requests.Drop(correlation, hasCallerGone))
         {
             LongPolls.Remove(correlation);
+            if (Dialer.IsReady)
+                Moments.Reach(result.Reply is null ? Moment.RequestDropped : Moment.RequestRedirected);
             return AsUnsent(result);
         }
 
-        if (request.IsCancellable && result.Outcome is RpcOutcome.TimedOut or RpcOutcome.Cancelled)
-            SendCancellation(correlation);
+        if (request.IsCancellable && hasCallerGone)
+            SendCancellation(_numbers.NumberOf(correlation));
+        _numbers.Forget(correlation);
         return result;
     }
 
@@ -162,6 +183,7 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     public void Lost(in RpcResult failure)
     {
         _overdueSince = null;
+        _cancellationBytes = 0;
         LongPolls.Clear();
         Calls.CompleteAll(failure);
     }
@@ -178,6 +200,7 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
     private void NoteArrival()
     {
         _overdueSince = null;
+        _cancellationBytes = 0;
         _lastArrival = (_time.GetTimestamp(), _lastCorrelation);
     }
 
@@ -217,9 +240,11 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
             return;
         Span<byte> frame = stackalloc byte[Frame.HeaderBytes];
         Frame.Seal(frame, FrameKind.Cancellation, default, correlation);
+        var unsentBefore = Dialer.UnsentBytes;
         Dialer.Send(frame);
+        _cancellationBytes += Math.Max(0, Dialer.UnsentBytes - unsentBefore);
     }
 
     private bool HasEnded(ulong correlation) =>
-        correlation > 0 && correlation <= _lastCorrelation && !Calls.Contains(correlation);
+        correlation > 0 && correlation <= Math.Max(_lastCorrelation, _numbers.Last) && !Calls.Contains(correlation);
 }

@@ -12,6 +12,7 @@ internal sealed class LocalCalls : ICallOwner, IDisposable
     private readonly TimeProvider _time;
     private readonly Func<RequestState>? _progress;
     private readonly PendingCalls _calls;
+    private readonly Dictionary<ulong, KvCommand> _commands = [];
     private ulong _last;
 
     /// <param name="platform">The loop and the clock.</param>
@@ -31,12 +32,28 @@ internal sealed class LocalCalls : ICallOwner, IDisposable
         _ => null,
     };
 
+    /// <inheritdoc/>
+    public RpcResult Ending(ulong correlation, in CallRequest request, in RpcResult result)
+    {
+        if (_commands.Remove(correlation, out var command))
+            command.IsAbandoned = result.Outcome != RpcOutcome.Replied;
+        return result;
+    }
+
     /// <summary>Waits for a reply, the cancellation or the time-out. A failure is a result, not an exception.</summary>
-    public Task<RpcResult> WaitAsync(ValueTask<KvReply> reply, CallTimeout timeout, CancellationToken cancellationToken)
+    public Task<RpcResult> WaitAsync(
+        ValueTask<KvReply> reply, CallTimeout timeout, CancellationToken cancellationToken) =>
+        WaitAsync(null, reply, timeout, cancellationToken);
+
+    /// <summary>Waits like the other overload, and marks the command if the wait ends without a reply.</summary>
+    public Task<RpcResult> WaitAsync(
+        KvCommand? command, ValueTask<KvReply> reply, CallTimeout timeout, CancellationToken cancellationToken)
     {
         if (reply.IsCompletedSuccessfully)
             return Task.FromResult(RpcResult.Replied(reply.Result));
         var number = ++_last;
+        if (command is not null)
+            _commands.Add(number, command);
         var call = _calls.Add(number);
         _calls.Limit(number, timeout, cancellationToken);
         Complete(number, reply);

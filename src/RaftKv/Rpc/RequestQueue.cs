@@ -1,3 +1,5 @@
+using RaftKv.Diagnostics;
+
 namespace RaftKv.Rpc;
 
 /// <summary>
@@ -6,18 +8,20 @@ namespace RaftKv.Rpc;
 /// </summary>
 /// <param name="dialer">The connection.</param>
 /// <param name="time">The clock.</param>
-/// <param name="mostBytesWhileOpening">See <see cref="RpcOptions.MaxWaitingBytes"/>.</param>
-internal sealed class RequestQueue(RpcDialer dialer, TimeProvider time, int mostBytesWhileOpening) : IDisposable
+/// <param name="options">The limits.</param>
+/// <param name="numbers">The numbers under which the requests travel.</param>
+internal sealed class RequestQueue(RpcDialer dialer, TimeProvider time, RpcOptions options, WireNumbers numbers)
+    : IDisposable
 {
     private const int MostBytes = 64 * 1024 * 1024;
-    private const int LeastWindowBytes = 64 * 1024;
     private const int LongestPollMs = 32;
 
     /// <summary>The connection may have as many unsent bytes as it has lately sent in this time.</summary>
     private static readonly TimeSpan _period = TimeSpan.FromMilliseconds(250);
 
-    // By correlation number, which must ascend on a connection.
-    private readonly SortedDictionary<ulong, byte[]> _frames = [];
+    private readonly LinkedList<Request> _requests = [];
+    private readonly Dictionary<ulong, LinkedListNode<Request>> _places = [];
+    private readonly OverloadOrder _order = new(time);
     private long _queuedBytes;
     private long _givenBytes;
     private (long At, long SentBytes) _periodStart = (time.GetTimestamp(), 0);
@@ -27,35 +31,45 @@ internal sealed class RequestQueue(RpcDialer dialer, TimeProvider time, int most
     private ITimer? _poll;
     private int _pollMs;
 
-    /// <summary>The requests of which nothing has been sent, in order.</summary>
-    public ulong[] Unsent() => [.. _frames.Keys];
+    public int Count => _requests.Count;
 
-    public bool Contains(ulong correlation) => _frames.ContainsKey(correlation);
+    /// <summary>The requests of which nothing has been sent, in order.</summary>
+    public ulong[] Unsent() => [.. _requests.Select(request => request.Correlation)];
+
+    public bool Contains(ulong correlation) => _places.ContainsKey(correlation);
 
     /// <summary>Sends a request now or later.</summary>
     /// <returns><see langword="false"/> if there is no room for it.</returns>
     public bool TrySend(ulong correlation, ReadOnlySpan<byte> frame)
     {
-        if (_frames.Count == 0 && TryGive(frame))
+        if (_requests.Count == 0 && TryGive(correlation, frame))
             return true;
-        var mostBytes = dialer.IsReady ? MostBytes : mostBytesWhileOpening;
-        if (_frames.Count > 0 && _queuedBytes + frame.Length > mostBytes)
+        var mostBytes = dialer.IsReady ? MostBytes : options.MaxWaitingBytes;
+        if (_requests.Count > 0 && _queuedBytes + frame.Length > mostBytes)
             return false;
-        _frames.Add(correlation, frame.ToArray());
+        _places.Add(correlation, _requests.AddLast(new Request(correlation, frame.ToArray(), time.GetTimestamp())));
         _queuedBytes += frame.Length;
         if (!dialer.IsReady)
+        {
             dialer.DialNow();
-        else if (_frames.Count == 1)
+            return true;
+        }
+
+        Moments.Reach(Moment.RequestWaits);
+        if (_requests.Count == 1)
             PollIn(1);
         return true;
     }
 
     /// <summary>Drops a request. Returns whether it was still here, so that it will never be sent.</summary>
-    public bool Remove(ulong correlation)
+    public bool Drop(ulong correlation, bool hasCallerGone)
     {
-        if (!_frames.Remove(correlation, out var frame))
+        if (hasCallerGone && dialer.IsReady && _requests.First?.Value is { } oldest
+            && correlation <= oldest.Correlation)
+            _order.OldestGaveUp(oldest.QueuedAt);
+        if (!_places.TryGetValue(correlation, out var place))
             return false;
-        _queuedBytes -= frame.Length;
+        Remove(place);
         return true;
     }
 
@@ -63,26 +77,35 @@ internal sealed class RequestQueue(RpcDialer dialer, TimeProvider time, int most
     public void Flush()
     {
         var nextPollMs = Math.Clamp(2 * _pollMs, 1, LongestPollMs);
-        while (_frames.Count > 0 && dialer.IsReady)
+        while (dialer.IsReady && _order.NextOf(_requests) is { } next)
         {
-            var (correlation, frame) = _frames.First();
-            if (!TryGive(frame))
+            numbers.Renumber(next.Value.Frame);
+            if (!TryGive(next.Value.Correlation, next.Value.Frame))
             {
                 PollIn(nextPollMs);
                 return;
             }
 
-            Remove(correlation);
+            Remove(next);
             nextPollMs = 1;
         }
     }
 
     public void Dispose() => _poll?.Dispose();
 
-    private bool TryGive(ReadOnlySpan<byte> frame)
+    private void Remove(LinkedListNode<Request> place)
+    {
+        if (!_places.Remove(place.Value.Correlation))
+            return;
+        _requests.Remove(place);
+        _queuedBytes -= place.Value.Frame.Length;
+    }
+
+    private bool TryGive(ulong correlation, ReadOnlySpan<byte> frame)
     {
         if (!dialer.IsReady || !HasRoom() || !dialer.Send(frame))
             return false;
+        numbers.Sent(correlation, frame);
         _givenBytes += frame.Length;
         return true;
     }
@@ -90,7 +113,8 @@ internal sealed class RequestQueue(RpcDialer dialer, TimeProvider time, int most
     private bool HasRoom()
     {
         var unsentBytes = dialer.UnsentBytes;
-        return unsentBytes < LeastWindowBytes || unsentBytes < MeasureWindow(_givenBytes - unsentBytes);
+        return unsentBytes < options.Sizes.LeastRequestWindowBytes
+            || unsentBytes < MeasureWindow(_givenBytes - unsentBytes);
     }
 
     private long MeasureWindow(long sentBytes)
@@ -110,4 +134,6 @@ internal sealed class RequestQueue(RpcDialer dialer, TimeProvider time, int most
         _poll ??= time.CreateIdleTimer(Flush);
         _poll.FireIn(TimeSpan.FromMilliseconds(milliseconds));
     }
+
+    private readonly record struct Request(ulong Correlation, byte[] Frame, long QueuedAt);
 }

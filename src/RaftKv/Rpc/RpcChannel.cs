@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Wire;
@@ -16,9 +17,6 @@ internal sealed class RpcChannel : IKvChannel
 
     /// <summary>The longest silence before a new connection, in connect time-outs.</summary>
     private const int MostSilenceFactor = 8;
-
-    /// <summary>So many bytes of unanswered requests can delay a renewal, and are costly to send again.</summary>
-    private const int BulkBytes = 64 * 1024;
 
     private readonly RpcOptions _options;
     private readonly GroupId _group;
@@ -48,7 +46,7 @@ internal sealed class RpcChannel : IKvChannel
         GroupId group = default)
     {
         (_options, _group) = (options, group);
-        _connect = () => new ChannelConnection(platform, self, address, expected, options);
+        _connect = () => new ChannelConnection(platform, self, address, expected, options, () => ++_lastCorrelation);
         _current = _connect();
         _frames = new FrameWriter(options.MaxBodyBytes);
         _openAnother = () => new RpcChannel(platform, self, address, expected, options, group);
@@ -82,12 +80,15 @@ internal sealed class RpcChannel : IKvChannel
         GroupId group, KvCommand command, CallTimeout timeout, CancellationToken cancellationToken)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
-        if (IsUrgent(command) && _current.RequestBytes >= BulkBytes)
+        if (CarriesBulk && (IsUrgent(command) || MayPassQueue(command.Request)))
         {
             _urgent ??= _openAnother();
             // A full server may refuse a second connection.
             if (_urgent._current.Dialer.IsUsable)
+            {
+                Moments.Reach(Moment.RequestPasses);
                 return _urgent.CallHereAsync(group, command, timeout, cancellationToken);
+            }
         }
 
         var isBeyondShare = IsLongPoll(command) && LongPolls >= _pollChannels.ShareOfFirst;
@@ -101,6 +102,14 @@ internal sealed class RpcChannel : IKvChannel
     /// <summary>Whether a lease or a session may end while this command waits. A renewal needs a session.</summary>
     private static bool IsUrgent(KvCommand command) =>
         command.Operation is KvOperation.KeepLease or KvOperation.KeepAlive or KvOperation.OpenSession;
+
+    private bool CarriesBulk => _current.RequestBytes >= _options.Sizes.BulkRequestBytes;
+
+    /// <summary>Whether a request takes or frees a lock, would have to queue, and leaves room for renewals.</summary>
+    private bool MayPassQueue(KvRequest request) => _current.HasQueuedRequests && _urgent is not { CarriesBulk: true }
+        && (request.Operation is KvOperation.GrantLease or KvOperation.RevokeLease
+                or KvOperation.Delete or KvOperation.DeleteRange
+            || WriteLanes.Of(request) == WriteLane.Locks);
 
     private static bool IsLongPoll(KvCommand command) =>
         command.Operation is KvOperation.Watch or KvOperation.Query && command.Request.Time > TimeSpan.Zero;
@@ -169,14 +178,15 @@ internal sealed class RpcChannel : IKvChannel
         {
             CommandOf = group,
             IsWrite = !command.Request.IsReadOnly,
-            IsCancellable = command.Operation == KvOperation.Query && !IsLongPoll(command),
+            IsCancellable = !command.Request.IsReadOnly
+                || (command.Operation == KvOperation.Query && !IsLongPoll(command)),
         };
         return _current.CallAsync(correlation, frame, request, timeout, cancellationToken);
     }
 
     /// <inheritdoc/>
     public bool CarriesBulkTo(string member, TimeSpan within) =>
-        _current.RequestBytes >= BulkBytes && _current.HasReportOf(member, within);
+        CarriesBulk && _current.HasReportOf(member, within);
 
     /// <inheritdoc/>
     public void AbandonCommands() => AbandonCommands(_group);

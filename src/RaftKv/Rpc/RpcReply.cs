@@ -7,7 +7,7 @@ namespace RaftKv.Rpc;
 internal sealed class RpcReply : IClientFlow
 {
     /// <summary>The memory of a waiting request beside its bytes: the command, and the methods that wait.</summary>
-    private const int ObjectsBytes = 2048;
+    public const int ObjectsBytes = 2048;
 
     private readonly ulong _correlation;
     private readonly int _memoryBytes;
@@ -52,7 +52,7 @@ internal sealed class RpcReply : IClientFlow
         : _isLongPoll || Progress is null ? RequestState.Stalled
         : Progress();
 
-    /// <summary>Whether the client has said that the caller has gone. It does so for queries.</summary>
+    /// <summary>Whether the client has said that the caller has gone. It does so for queries and writes.</summary>
     public bool IsCancelled { get; private set; }
 
     /// <inheritdoc/>

@@ -68,6 +68,9 @@ public sealed record KvCommand(
     /// <summary>The span of the request here; <see langword="null"/> if it is not traced.</summary>
     internal Activity? Trace { get; init; }
 
+    /// <summary>Whether a Clerk in this node has stopped waiting for its last attempt with this command.</summary>
+    internal bool IsAbandoned { get; set; }
+
     /// <summary>
     /// The highest <see cref="TimeMs"/>, after 285,000 years. So no command can make later times overflow.
     /// </summary>

@@ -120,6 +120,9 @@ public sealed record KvRequest(KvOperation Operation, KvKey Key, ReadOnlyMemory<
     /// <summary>Provides the parts of the result that its pages cannot hold. It is not sent.</summary>
     internal KvViews? Views { get; init; }
 
+    /// <summary>The client for which this member makes the write, if any. It is not sent.</summary>
+    internal IWriteCaller? Caller { get; set; }
+
     /// <summary>
     /// The ranges that the client may not write. The request is refused if one of its <see cref="Leases"/> has a key
     /// there. Until all members know this field, the leader ignores it.

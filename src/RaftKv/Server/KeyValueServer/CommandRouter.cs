@@ -9,12 +9,12 @@ namespace RaftKv.Server;
 /// A Clerk's command comes from <see cref="KvService"/>; the etcd API calls <see cref="KvServer"/> on the loop. A read
 /// goes to <see cref="KvReader"/>, a watch to <see cref="KvWatcher"/>, and a query of a class to
 /// <see cref="ClassServer"/>. Everything else goes through <see cref="RequestsInProgress"/> to
-/// <see cref="KvProposer"/>, and so into the log.
+/// <see cref="KvProposer"/>, and so into the log. During a backlog, a write first waits in <see cref="WriteQueue"/>.
 /// </remarks>
 internal sealed class CommandRouter(
     Replica<KvResult> replica, KvStateMachine machine, KvReader reader, KvWatcher watcher, ClassServer? hosted,
     CommandCheck check, UpgradeGates upgrades, LeaderMaintenance maintenance, RequestsInProgress writes,
-    Referral referral)
+    WriteQueue queue, Referral referral)
 {
     /// <summary>Says whether the commands in progress are worth waiting for.</summary>
     public Func<RequestState> Progress => field ??= () => RequestStates.At(replica);
@@ -22,7 +22,8 @@ internal sealed class CommandRouter(
     /// <summary>Executes a command. A command that has had to wait begins here again.</summary>
     /// <param name="command">The command.</param>
     /// <param name="client">The connection of its client; <see langword="null"/> for a caller in the node.</param>
-    public ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client)
+    /// <param name="hasQueued">Whether the <see cref="WriteQueue"/> has just released the command.</param>
+    public ValueTask<KvReply> ExecuteAsync(KvCommand command, RpcReply? client, bool hasQueued = false)
     {
         var request = command.Request;
         if (hosted is not null && request.IsOfClass)
@@ -43,7 +44,7 @@ internal sealed class CommandRouter(
             return ExecuteAfterElectionAsync(command, client);
         if (request.IsReadOnly && command.Consistency != ReadConsistency.Log)
             return reader.ReadAsync(command, client);
-        return WriteAsync(command, client);
+        return WriteAsync(command, client, hasQueued);
     }
 
     private ValueTask<KvReply> WatchAsync(KvRequest request, RpcReply? client) =>
@@ -52,7 +53,7 @@ internal sealed class CommandRouter(
             : watcher.WatchAsync(request, client);
 
     /// <summary>Takes a command to the log: only on the leader, if it is valid, and if all members know it.</summary>
-    private ValueTask<KvReply> WriteAsync(KvCommand command, RpcReply? client)
+    private ValueTask<KvReply> WriteAsync(KvCommand command, RpcReply? client, bool hasQueued)
     {
         if (replica.Raft.Role != Role.Leader)
             return new(referral.To(replica.Raft.Leader));
@@ -64,8 +65,14 @@ internal sealed class CommandRouter(
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
         maintenance.BeginHistory();
         var decision = upgrades.Fit(command);
-        return decision.Passed is { } fitted ? writes.RunAsync(fitted) : AnswerAsync(decision, command, client);
+        if (decision.Passed is not { } fitted)
+            return AnswerAsync(decision, command, client);
+        var mustWait = !hasQueued && queue.Holds(command.Request) && !writes.Contains(fitted);
+        return mustWait ? QueueAsync(command, client) : writes.RunAsync(fitted);
     }
+
+    private ValueTask<KvReply> QueueAsync(KvCommand command, RpcReply? client) =>
+        queue.RunAsync(new WaitingWrite(command, client, () => ExecuteAsync(command, client, hasQueued: true)));
 
     /// <summary>Answers a command that a gate has refused or held.</summary>
     private async ValueTask<KvReply> AnswerAsync(GateDecision decision, KvCommand command, RpcReply? client)

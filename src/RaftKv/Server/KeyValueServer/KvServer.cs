@@ -65,7 +65,11 @@ public sealed class KvServer : IDisposable
         var stamper = new CommandStamper(raft, machine, upgrades, time, StampForClass);
         var space = new SpaceGuard(replica, machine, Memory, warnings, Versions, Settings);
         var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, refusals);
-        _proposer = new KvProposer(replica, machine, lag, stamper, admission, warnings, Settings, refusals, referral);
+        var window = new LinkWindow(raft);
+        var room = new LogRoom(replica, window);
+        Queue = new WriteQueue(node, replica, window, room);
+        _proposer = new KvProposer(
+            replica, machine, lag, stamper, room, admission, warnings, Settings, refusals, referral);
         _requests = new RequestsInProgress(_proposer.ProposeAsync);
 
         // Maintenance, and the class that builds on it
@@ -86,7 +90,7 @@ public sealed class KvServer : IDisposable
         // The ways in: for clients, and for the replica
         var check = new CommandCheck(machine, upgrades, Settings, () => node.Access);
         _router = new CommandRouter(
-            replica, machine, _reader, watcher, Class, check, upgrades, _maintenance, _requests, referral);
+            replica, machine, _reader, watcher, Class, check, upgrades, _maintenance, _requests, Queue, referral);
         _service = new KvService(node, machine, _router, Reads, Settings, Operations);
         _owner = new StoreOwner(options, machine, node.Memory, Memory, warnings, Settings, _maintenance, Class);
         machine.Upgraded += replica.Notices.Upgraded;
@@ -127,6 +131,9 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Admits all reads of the state.</summary>
     internal ReadGate Reads { get; }
+
+    /// <summary>Writes that wait before the log.</summary>
+    internal WriteQueue Queue { get; }
 
     /// <summary>Requests that wait for changes.</summary>
     internal WaitingWatches Watches { get; }
@@ -263,8 +270,8 @@ public sealed class KvServer : IDisposable
 
     /// <summary>
     /// Stops in order. A leader transfers leadership first, so that clients need not wait for an election timeout.
-    /// Callers that wait still get their responses. This takes at most one or two election timeouts;
-    /// <see cref="Dispose"/> ends it early.
+    /// Callers that wait still get their responses. This takes one or two election timeouts, plus the time to send the
+    /// entries that a leader has accepted. <see cref="Dispose"/> ends it early.
     /// </summary>
     public async Task StopAsync()
     {

@@ -10,6 +10,9 @@ namespace RaftKv.Server;
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IClientAccess
 {
+    /// <summary>Changes whenever the permissions do.</summary>
+    internal int Version => 0;
+
     /// <summary>
     /// Whether a client may make a request; <see langword="null"/> if this server does not know it yet.
     /// </summary>

@@ -26,8 +26,8 @@ internal sealed class PendingProposals<TResult>(Func<long> now)
     /// <summary>Records the time from a proposal to its result; <see langword="null"/>: nobody wants to know.</summary>
     public Histogram<double>? Seconds { get; set; }
 
-    /// <summary>Counts a write that this node has tried to send to a leader, and that got no result.</summary>
-    public void CountFailedForwarding() => Failed++;
+    /// <summary>Counts a write that got no result, although it did not wait here.</summary>
+    public void CountFailed() => Failed++;
 
     /// <summary>
     /// Registers a caller before the core gets its command, so that even an immediate decision reaches it.

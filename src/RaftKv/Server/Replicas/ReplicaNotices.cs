@@ -32,6 +32,9 @@ internal sealed class ReplicaNotices(
     /// <summary>How often this server has tried to hand over because it applied too slowly.</summary>
     public int SlowHandOvers { get; private set; }
 
+    /// <summary>Raised at the end of each turn as the leader.</summary>
+    public event Action? LeaderTurnEnded;
+
     /// <summary>Logs what the core has noticed.</summary>
     public void Log(in Notice notice)
     {
@@ -68,6 +71,8 @@ internal sealed class ReplicaNotices(
     {
         LogRoleChange();
         LogRemoval();
+        if (raft.Role == Role.Leader)
+            LeaderTurnEnded?.Invoke();
         if (raft.Role == Role.Leader && raft.AppliedIndex < raft.CommitIndex)
             LeaderHasUnapplied?.Invoke();
     }
@@ -80,6 +85,13 @@ internal sealed class ReplicaNotices(
             $"hands the leadership to {successor}, which is faster: entry {entry} has been committed for "
             + $"{Milliseconds(time.Ticks)}, and is not applied here. Check this node's disk and processor");
     }
+
+    public void LinksAreFull(TimeSpan time, int waitingWrites, long droppedWrites) =>
+        ReplicaLog.Noticed(
+            logger, LogLevel.Warning, name,
+            $"has had full links to its followers for {(long)time.TotalSeconds} s: {raft.BacklogBytes} bytes are "
+            + $"uncommitted, {waitingWrites} writes wait, and {droppedWrites} were given up while they waited. "
+            + "Write less, or transfer the leadership if only this node's link is slow");
 
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);

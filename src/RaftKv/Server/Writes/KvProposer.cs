@@ -14,7 +14,7 @@ namespace RaftKv.Server;
 /// over until the command is applied.
 /// </remarks>
 internal sealed class KvProposer(
-    Replica<KvResult> replica, KvStateMachine machine, ApplyLagMonitor lag, CommandStamper stamper,
+    Replica<KvResult> replica, KvStateMachine machine, ApplyLagMonitor lag, CommandStamper stamper, LogRoom room,
     WriteAdmission admission, MemoryWarnings warnings, LiveSettings settings, RefusalCounts refusals, Referral referral)
 {
     private readonly BackgroundJob _noSpaceAlarm = new(replica.Background);
@@ -32,6 +32,13 @@ internal sealed class KvProposer(
         if (write.NoSpaceOn is { } member)
             RaiseNoSpace(member);
 
+        // The replica would refuse it, too, but only after each retry has been encoded.
+        if (room.WhyClosed is { } reason)
+        {
+            replica.Proposals.CountFailed();
+            return refusals.Busy(RefusalCause.WriteQueue, reason);
+        }
+
         var bytes = KvCommandCodec.Encode(write.Command);
         // The options are checked against the size of a message, but etcd's requests can be larger.
         if (KvProblem.IfAbove(replica.MaxCommandBytes, bytes.Length, KvReason.CommandTooLarge) is { } tooLarge)
@@ -39,9 +46,13 @@ internal sealed class KvProposer(
 
         if (Assertions.AreOn && replica is { HasWaiting: false, IsStopped: false } && admission.HasReservations)
             throw Assertions.Failed("memory is reserved for writes, but no proposal waits");
+        var lane = WriteLanes.Of(command.Request);
+        var length = bytes.Length;
+        room.Take(lane, length);
         admission.Reserve(write);
         var outcome = await replica.ProposeCheckedAsync(bytes, command.Trace);
         admission.Release(write);
+        room.Release(lane, length);
         return ReplyTo(command, outcome);
     }
 

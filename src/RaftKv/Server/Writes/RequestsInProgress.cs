@@ -17,14 +17,20 @@ internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> pro
     private static readonly KvReply _failed = new(
         KvStatus.Unknown, "the server failed while it handled the command, which may still be applied");
 
-    private readonly Dictionary<(ClientId, RequestId, KvOperation, SessionCaller?), TaskCompletionSource<KvReply>?>
-        _latest = [];
+    private readonly Dictionary<RequestKey, TaskCompletionSource<KvReply>?> _latest = [];
+
+    /// <summary>The response to an attempt whose place a retry has taken.</summary>
+    public static KvReply Superseded { get; } = new(
+        KvStatus.Unknown, "the client retried the request; the newer attempt gets the response");
 
     /// <summary>The client and the number of each request in progress.</summary>
-    public IEnumerable<(ClientId, RequestId)> All => _latest.Keys.Select(key => (key.Item1, key.Item2));
+    public IEnumerable<(ClientId, RequestId)> All => _latest.Keys.Select(key => (key.Client, key.Number));
 
     /// <summary>How many requests were repeated while they were in progress.</summary>
     public long Repeated { get; private set; }
+
+    /// <summary>Whether a command would only wait for an earlier attempt.</summary>
+    public bool Contains(KvCommand command) => _latest.ContainsKey(RequestKey.Of(command));
 
     /// <summary>
     /// Proposes a command and returns its response. If the command is already in progress, waits for it.
@@ -35,8 +41,7 @@ internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> pro
         // retry.
         if (command.Operation == KvOperation.KeepAlive || command.ClientId == default)
             return await propose(command);
-        // Another user, or another request with the same number, must not share the response.
-        var request = (command.ClientId, command.RequestId, command.Operation, command.Parts.Caller);
+        var request = RequestKey.Of(command);
         ref var latest = ref CollectionsMarshal.GetValueRefOrAddDefault(_latest, request, out var isRepeated);
         if (isRepeated)
         {
@@ -45,8 +50,7 @@ internal sealed class RequestsInProgress(Func<KvCommand, ValueTask<KvReply>> pro
             var earlier = latest;
             latest = new TaskCompletionSource<KvReply>();
             var answer = latest.Task;
-            earlier?.SetResult(new KvReply(
-                KvStatus.Unknown, "the client retried the request; the newer attempt gets the response"));
+            earlier?.SetResult(Superseded);
             return await answer;
         }
 

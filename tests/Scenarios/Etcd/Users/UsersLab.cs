@@ -32,7 +32,7 @@ internal sealed class UsersLab
         {
             Etcd = new EtcdLimits { CertificatesLogIn = true, TokenTtl = tokenTtl },
             Adapt = platform => platform with { Network = _network, Logging = log },
-            Configure = options => LabCluster.WithTimeout(options with { Versions = _versions }, Rig.Ms(300)),
+            Configure = Configure,
         };
     }
 
@@ -41,6 +41,9 @@ internal sealed class UsersLab
     public NodePlatform Platform => Rig.Platform;
 
     public FakeLogger Log { get; }
+
+    /// <summary>The limit of the log after the next restart; null: the default.</summary>
+    public long? MaxUncommittedBytes { get; set; }
 
     public KvServer Server => _cluster.Leader;
 
@@ -126,6 +129,14 @@ internal sealed class UsersLab
         var call = Begin(request);
         await call.End;
         return (call.Responses.FirstOrDefault() as AuthenticateResponse)?.Token;
+    }
+
+    private KvServerOptions Configure(KvServerOptions options)
+    {
+        var replica = options.Replica;
+        if (MaxUncommittedBytes is { } bytes)
+            replica = replica with { Raft = replica.Raft with { MaxUncommittedBytes = bytes } };
+        return LabCluster.WithTimeout(options with { Versions = _versions, Replica = replica }, Rig.Ms(300));
     }
 
     private async Task StartAsync()

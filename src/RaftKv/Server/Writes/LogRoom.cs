@@ -1,0 +1,57 @@
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+
+namespace RaftKv.Server;
+
+/// <summary>Counts the proposals in progress, and says whether the leader's log has room for another one.</summary>
+/// <remarks>Each lane may fill the window by itself. So the lanes share a link evenly, and none starves.</remarks>
+internal sealed class LogRoom(Replica<KvResult> replica, LinkWindow window)
+{
+    /// <summary>While one long entry is flushed and acknowledged, a second one keeps the link busy.</summary>
+    private const int LeastEntries = 2;
+
+    /// <summary>A lane leaves one such part of the core's limit, so that the core does not refuse renewals.</summary>
+    private const int SparedPart = 16;
+
+    private readonly (int Entries, long Bytes)[] _lanes = new (int, long)[Enum.GetValues<WriteLane>().Length];
+    private readonly long _mostBytes = MostBytesOf(replica.Raft.Options);
+
+    /// <summary>Why the replica would answer any command with Busy; <see langword="null"/> if it would not.</summary>
+    public string? WhyClosed => replica.Raft switch
+    {
+        { Role: not Role.Leader } => null,
+        var raft when raft.Successor != NodeId.None => "the leader is transferring leadership",
+        var raft when raft.BacklogBytes >= raft.Options.MaxUncommittedBytes =>
+            "the leader has too many uncommitted commands",
+        _ => WaitsForSnapshot ? "the log grows faster than snapshots are saved" : null,
+    };
+
+    /// <summary>A full snapshot paces commands instead of refusing them.</summary>
+    private bool WaitsForSnapshot => replica.Snapshots
+        is { Paced.IsFull: true } or { IsLogTooLong: true, PacesCommands: false, Paced.IsEmpty: true };
+
+    public bool Fits(WriteLane lane, long bytes)
+    {
+        if (window.IsDraining)
+            return false;
+        var (entries, takenBytes) = _lanes[(int)lane];
+        return entries < LeastEntries || (takenBytes < window.Bytes && takenBytes + bytes <= _mostBytes);
+    }
+
+    public void Take(WriteLane lane, long bytes)
+    {
+        _lanes[(int)lane].Entries++;
+        _lanes[(int)lane].Bytes += bytes;
+    }
+
+    public void Release(WriteLane lane, long bytes)
+    {
+        _lanes[(int)lane].Entries--;
+        _lanes[(int)lane].Bytes -= bytes;
+    }
+
+    /// <summary>Whatever the bottleneck is, more than twice of what the core sends ahead would only wait.</summary>
+    private static long MostBytesOf(RaftOptions options) => (long)Math.Min(
+        2 * ((double)options.MaxInflightBytes + options.MaxAppendBytes),
+        options.MaxUncommittedBytes - (options.MaxUncommittedBytes / SparedPart));
+}
