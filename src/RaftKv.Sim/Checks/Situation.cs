@@ -77,6 +77,24 @@ internal enum Situation
     /// <summary>A client gives up a write that was certainly not applied.</summary>
     WriteGivenUpInTime,
 
+    /// <summary>A write waits before the leader's log.</summary>
+    WriteWaitsBeforeLog,
+
+    /// <summary>A leader drops such a write, because its caller has gone.</summary>
+    WriteDroppedBeforeLog,
+
+    /// <summary>A request waits in its client, although the connection is open.</summary>
+    RequestQueued,
+
+    /// <summary>A client drops such a request, and counts it as not applied.</summary>
+    QueuedRequestDropped,
+
+    /// <summary>A queued write goes to the leader that the answer to another one has named.</summary>
+    QueuedWriteRedirected,
+
+    /// <summary>A request passes the others of its client on a second connection.</summary>
+    RequestOnSecondConnection,
+
     /// <summary>A leader answers a read by its lease.</summary>
     ReadByLease,
 

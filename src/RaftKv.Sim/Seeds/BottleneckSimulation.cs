@@ -16,18 +16,21 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
     {
         run.World.Network.Describe = Wire.FrameText.Describe;
         run.Servers = Cluster.Hosts;
+        var history = new LoadHistory(run.World, Cluster);
         run.CompleteResult = result => result with
         {
+            Operations = history.Operations,
+            UnknownOperations = history.UnknownOperations,
             Elections = Cluster.Checks.LedTerms,
             Situations = Cluster.Situations.ByName(),
         };
         run.NoteCheck("Raft's invariants");
-        run.Check("work behind a bottleneck", RunChecks);
+        run.Check("work behind a bottleneck", () => RunChecks(history));
     }
 
-    private void RunChecks()
+    private void RunChecks(LoadHistory history)
     {
-        var rig = new BottleneckRig(run.World, Cluster, configuration);
+        var rig = new BottleneckRig(run.World, Cluster, configuration, history);
         rig.Prepare();
         // The follower's restart would move the leaders of the side groups.
         if (rig.HasNarrowLinks && configuration.SideGroups == 0)
@@ -37,6 +40,9 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
             && configuration.SideGroups == 0)
             new LongWriteCheck(rig).Run();
         new FullLoadCheck(rig).Run();
+        // An older follower takes entries of this length for silence.
+        if (rig.Settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false })
+            new CrowdCheck(rig).Run();
         new OverloadCheck(rig).Run();
     }
 }

@@ -34,6 +34,9 @@ internal static class SmallSizes
             WaitingReplies = Pick(old.WaitingReplies, 1),
             EvictedBytes = Pick(old.EvictedBytes, 1, 1, 50),
             BacklogBytes = Swarm.Pick(choose, "size", old.BacklogBytes, 1, 1, 40),
+            LeastRequestWindowBytes = Pick(old.LeastRequestWindowBytes, 1),
+            BulkRequestBytes = Pick(old.BulkRequestBytes, 1, 200),
+            LeastLinkWindowBytes = Pick(old.LeastLinkWindowBytes, 1),
         };
         // Reads that wait for their places also wait for their connections.
         return sizes.PausedReads < old.PausedReads ? sizes with { UnsentReplyBytes = 100 } : sizes;

@@ -21,15 +21,17 @@ internal sealed class BottleneckRig
     private const double MostBytesFactor = 1.5;
 
     private readonly SimNode _host;
+    private readonly LoadHistory _history;
     private long _bytesOfClients;
 
-    public BottleneckRig(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+    public BottleneckRig(SimWorld world, SimCluster cluster, SeedConfiguration configuration, LoadHistory history)
     {
+        _history = history;
         World = world;
         Cluster = cluster;
         Settings = configuration.Bottleneck!;
         ElectionTimeout = configuration.ElectionTimeout;
-        Value = new byte[HasNarrowLinks ? (int)(BottleneckSettings.BytesPerSecond * Settings.Step.TotalSeconds) : 1000];
+        ValueBytes = HasNarrowLinks ? (int)(BottleneckSettings.BytesPerSecond * Settings.Step.TotalSeconds) : 1000;
         _host = world.AddNode("clients", _ => { });
         // A client must not repeat a write that waits behind the members' links either.
         if (Settings.Place == BottleneckPlace.MemberLinks)
@@ -56,8 +58,8 @@ internal sealed class BottleneckRig
 
     public TimeSpan ElectionTimeout { get; }
 
-    /// <summary>The value of each write.</summary>
-    public byte[] Value { get; }
+    /// <summary>The length of each value.</summary>
+    public int ValueBytes { get; }
 
     /// <summary>The Clerk for all calls that are not part of the load.</summary>
     public Clerk Operator { get; }
@@ -97,7 +99,7 @@ internal sealed class BottleneckRig
         }
 
         foreach (var writer in Enumerable.Range(0, Settings.Connections))
-            Finish("a first write", () => Client.PutAsync(writer, []));
+            Finish("a first write", () => Client.PutAsync(writer, 0));
     }
 
     /// <summary>Limits the links of the bottleneck in both directions, and counts their bytes anew.</summary>
@@ -119,8 +121,8 @@ internal sealed class BottleneckRig
 
     /// <summary>A client of the seed's API that calls the leader, and outwaits every timeout of a member.</summary>
     public ILoadClient NewPatientClient() => Settings.Client == BottleneckClient.Clerk
-        ? new ClerkLoadClient([Operator])
-        : new EtcdLoadClient(World, _host, () => Leader, Waiting.Patience);
+        ? new ClerkLoadClient([Operator], _history)
+        : new EtcdLoadClient(World, _host, () => Leader, Waiting.Patience, _history);
 
     /// <summary>Names the next part of the run in the trace.</summary>
     public void Say(string text) => World.Scheduler.Remark(null, TraceKind.Client, text);
@@ -179,10 +181,11 @@ internal sealed class BottleneckRig
 
     private ILoadClient NewClient() => Settings.Client switch
     {
-        BottleneckClient.EtcdAtLeader => new EtcdLoadClient(World, _host, () => Leader, Settings.Deadline),
-        BottleneckClient.EtcdAtFollower => new EtcdLoadClient(World, _host, () => Followers.Last(), Settings.Deadline),
+        BottleneckClient.EtcdAtLeader => new EtcdLoadClient(World, _host, () => Leader, Settings.Deadline, _history),
+        BottleneckClient.EtcdAtFollower =>
+            new EtcdLoadClient(World, _host, () => Followers.Last(), Settings.Deadline, _history),
         _ => new ClerkLoadClient(
-            [.. Enumerable.Range(0, Settings.Connections).Select(_ => NewClerk(Settings.Deadline))]),
+            [.. Enumerable.Range(0, Settings.Connections).Select(_ => NewClerk(Settings.Deadline))], _history),
     };
 
     /// <summary>The Clerk first asks a follower.</summary>

@@ -14,17 +14,31 @@ namespace RaftKv.Sim.Clients;
 /// <param name="host">The clients' host.</param>
 /// <param name="member">Chooses the member for a call.</param>
 /// <param name="deadline">How long a client waits.</param>
-internal sealed class EtcdLoadClient(SimWorld world, SimNode host, Func<Machine> member, TimeSpan deadline)
-    : ILoadClient
+/// <param name="history">Judges the answers. A put that fails may still be applied.</param>
+internal sealed class EtcdLoadClient(
+    SimWorld world, SimNode host, Func<Machine> member, TimeSpan deadline, LoadHistory history) : ILoadClient
 {
     /// <summary>The longest way to the member. Calls that begin together seldom arrive in one turn.</summary>
     private static readonly TimeSpan _mostLatency = TimeSpan.FromMilliseconds(1);
 
-    public async Task<bool> PutAsync(int writer, byte[] value)
+    public async Task<bool> PutAsync(int writer, int bytes, long lease = 0)
     {
         var key = ByteString.CopyFromUtf8($"k{writer}");
-        return await CallAsync(new PutRequest { Key = key, Value = UnsafeByteOperations.UnsafeWrap(value) })
-            is PutResponse;
+        var value = history.BeginPut(bytes);
+        var put = new PutRequest { Key = key, Value = UnsafeByteOperations.UnsafeWrap(value), Lease = lease };
+        if (await CallAsync(put) is not PutResponse response)
+            return false;
+        history.Acknowledged(value, response.Header.Revision);
+        return true;
+    }
+
+    public async Task<bool> ReadAsync()
+    {
+        var seenBefore = history.SeenRevision;
+        if (await CallAsync(new RangeRequest { Key = ByteString.CopyFromUtf8("absent") }) is not RangeResponse response)
+            return false;
+        history.Read(seenBefore, response.Header.Revision);
+        return true;
     }
 
     public async Task<bool> RenewAsync(long lease) =>

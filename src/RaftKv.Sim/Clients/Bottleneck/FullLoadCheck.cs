@@ -44,7 +44,7 @@ internal sealed class FullLoadCheck(BottleneckRig rig)
             $"{_written} of {writes} writes succeed in {Seconds.Duration(limit)}, "
             + $"although the bottleneck allows all in {Seconds.Duration(round * rounds)}");
         if (rig.HasNarrowLinks)
-            rig.RequireSentOnce((long)writes * rig.Value.Length, "values");
+            rig.RequireSentOnce((long)writes * rig.ValueBytes, "values");
         RequireLease(rig.Finish("the end of the lease", () => rig.Operator.RevokeLeaseAsync(lease.Id).AsTask()));
     }
 
@@ -64,7 +64,7 @@ internal sealed class FullLoadCheck(BottleneckRig rig)
     {
         for (var time = 0; time < times; time++)
         {
-            if (await rig.Client.PutAsync(writer, rig.Value))
+            if (await rig.Client.PutAsync(writer, rig.ValueBytes))
                 _written++;
         }
     }

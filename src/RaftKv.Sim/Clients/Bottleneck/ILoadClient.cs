@@ -4,7 +4,10 @@ namespace RaftKv.Sim.Clients;
 internal interface ILoadClient
 {
     /// <returns>Whether the write was acknowledged.</returns>
-    Task<bool> PutAsync(int writer, byte[] value);
+    Task<bool> PutAsync(int writer, int bytes, long lease = 0);
+
+    /// <returns>Whether a linearizable read of an absent key was answered.</returns>
+    Task<bool> ReadAsync();
 
     /// <returns>Whether the renewal was answered, and the lease lives.</returns>
     Task<bool> RenewAsync(long lease);

@@ -16,19 +16,19 @@ internal sealed class LongWriteCheck(BottleneckRig rig)
     public void Run()
     {
         var time = EtcdLimits.Default.RequestTimeout;
-        var value = new byte[(int)(BytesPerSecond * time.TotalSeconds)];
+        var bytes = (int)(BytesPerSecond * time.TotalSeconds);
         var client = rig.NewPatientClient();
         var terms = rig.Terms;
-        rig.Finish("a first write", () => client.PutAsync(0, []));
+        rig.Finish("a first write", () => client.PutAsync(0, 0));
         rig.Say("one long write begins");
         rig.LimitLinks(BytesPerSecond);
 
-        var isWritten = rig.Finish("a long write", () => client.PutAsync(0, value));
+        var isWritten = rig.Finish("a long write", () => client.PutAsync(0, bytes));
         rig.World.Await("the heartbeats behind a long write", rig.Cluster.IsSettled);
 
         rig.RequireSameTerms(terms, "one long write");
         rig.Require(
             isWritten, "a bottleneck does useful work", $"a write that advances for {Seconds.Duration(time)} fails");
-        rig.RequireSentOnce(value.Length, "one value");
+        rig.RequireSentOnce(bytes, "one value");
     }
 }

@@ -122,7 +122,7 @@ internal sealed class OverloadCheck(BottleneckRig rig)
     {
         var writes = (int)Math.Ceiling(time / Step);
         foreach (var writer in Enumerable.Range(0, writes))
-            rig.Begin(() => rig.Client.PutAsync(writer, rig.Value));
+            rig.Begin(() => rig.Client.PutAsync(writer, rig.ValueBytes));
         return rig.HasNarrowLinks ? Step * writes : Step;
     }
 
@@ -154,7 +154,7 @@ internal sealed class OverloadCheck(BottleneckRig rig)
     private void Write(int writer) => rig.Begin(async () =>
     {
         var began = rig.World.Now;
-        var isServed = await rig.Client.PutAsync(writer, rig.Value) && rig.World.Now - began <= Interval;
+        var isServed = await rig.Client.PutAsync(writer, rig.ValueBytes) && rig.World.Now - began <= Interval;
         _servedInRow = isServed && began >= _disturbedAt ? _servedInRow + 1 : 0;
     });
 }

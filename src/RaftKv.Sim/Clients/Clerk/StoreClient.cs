@@ -187,6 +187,7 @@ internal sealed class StoreClient : RepeatingFaults
         };
         if (!IsAuditor)
             options = _configuration.Operations is null ? WithTimeout(options) : WithAnyOptions(options, draw);
+        options = options with { Rpc = options.Rpc with { Sizes = _configuration.Sizes } };
         var platform = Platform;
         if (_configuration.ClusterFaults.SilentProxyEvery > TimeSpan.Zero)
             platform = platform with { Network = _cluster.Proxies.Before(platform.Network) };

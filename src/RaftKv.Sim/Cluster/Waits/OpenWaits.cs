@@ -44,6 +44,7 @@ internal struct OpenWaits
         Add(WaitKind.LogFlush, raft.DurableIndex < raft.LastIndex);
         Add(WaitKind.Proposal, replica.Proposals.Count > 0);
         Add(WaitKind.PacedProposal, !replica.Snapshots.Paced.IsEmpty);
+        Add(WaitKind.QueuedWrite, server.Queue.Count > 0);
         Add(WaitKind.WriteView, server.StateMachine.Awaited.Count > 0);
         Add(WaitKind.Failover, replica.NextLeader.Count > 0);
         Add(WaitKind.Transfer, raft.Successor != NodeId.None);

@@ -15,6 +15,9 @@ internal enum WaitKind
     /// <summary>A proposal waits until a snapshot has made room in the log.</summary>
     PacedProposal,
 
+    /// <summary>A write waits before the log, because of a backlog.</summary>
+    QueuedWrite,
+
     /// <summary>A caller of the etcd API waits until this member applies its write, to read the result there.</summary>
     WriteView,
 
