@@ -102,6 +102,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
                 return;
             using var spans = settings.TracesRequests ? new SpanCheck(run.World) : null;
             var simulation = new Simulation(run, settings, tested);
+            QueueSituations.CountIn(simulation.Cluster.Situations);
             watch?.Invoke(run.World, simulation.Cluster);
             simulation.Run();
             if (run.World.Failure is null)
