@@ -6,7 +6,7 @@ using RaftKv.Sim.Cluster;
 
 namespace RaftKv.Sim.Clients.Etcd;
 
-/// <summary>Puts and gets one key at the healthy voters in turn, as behind a load balancer.</summary>
+/// <summary>Puts and gets one key at the healthy voters in turn. It waits for each as long as a Clerk would.</summary>
 internal sealed class SteadyClient(EtcdClient client, Func<List<Machine>> healthyVoters)
 {
     private const string Key = "steady";
@@ -25,7 +25,7 @@ internal sealed class SteadyClient(EtcdClient client, Func<List<Machine>> health
         var voter = voters[_turn % voters.Count];
         var member = client.Notes.Members.Hosts.ToList().IndexOf(voter.Host);
         var call = client.Open(request, member, Login.Root, requiresLeader: true);
-        var ended = await client.EndAsync(call, client.AttemptTimeout);
+        var ended = await client.EndAsync(call, client.Notes.Configuration.Workload.AttemptTimeout);
         // A healthy member may not reach a faulty leader, which still leads the others.
         if (ended.Response is null or RangeResponse)
             _turn++;
