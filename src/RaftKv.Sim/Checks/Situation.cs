@@ -152,6 +152,9 @@ internal enum Situation
     /// <summary>A full disk ends a snapshot that was meant to free space, and the server goes on.</summary>
     SnapshotGivenUpOnFullDisk,
 
+    /// <summary>A server refuses a backup, because its disk has no room.</summary>
+    BackupRefused,
+
     /// <summary>The cluster of a class grows from one server to three.</summary>
     ClassGrown,
 

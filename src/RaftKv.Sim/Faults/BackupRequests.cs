@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -63,7 +64,7 @@ internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedCon
         }
         catch (DiskFullException)
         {
-            //SITUATION
+            cluster.Situations.Reach(Situation.BackupRefused);
         }
     }
 }

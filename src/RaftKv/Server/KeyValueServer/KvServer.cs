@@ -84,7 +84,7 @@ public sealed class KvServer : IDisposable
                 _maintenance);
         }
 
-        Disk = new DiskReclaimer(replica, machine, Reads, time, node.Options.Storage.SegmentBytes);
+        Disk = new DiskReclaimer(replica, machine, Reads, time);
         _cleaner = new HistoryCleaner(replica, machine, Disk);
 
         // The ways in: for clients, and for the replica

@@ -24,7 +24,7 @@ internal sealed class DiskReclaimer : IDisposable
     private long _peakBytes;
     private ITimer? _readersTimer;
 
-    public DiskReclaimer(Replica<KvResult> replica, KvStateMachine machine, ReadGate reads, TimeProvider time, long _)
+    public DiskReclaimer(Replica<KvResult> replica, KvStateMachine machine, ReadGate reads, TimeProvider time)
     {
         _replica = replica;
         _machine = machine;

@@ -84,7 +84,7 @@ internal sealed class SnapshotTransfers(
             // The leader gets no reply, so it sends the chunk again after a while.
             var snapshot = _received.Peek().InstallSnapshot.Snapshot;
             if (snapshot != _lastWithoutRoom)
-                notices.CannotShrink("until its disk has more room" + full.Message);
+                notices.CannotReceive(full.Message);
             _lastWithoutRoom = snapshot;
         }
         finally
