@@ -322,16 +322,12 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     }
 
     /// <summary>Starts a consistent view of the entries.</summary>
-    /// <param name="isTrial">Whether no snapshot results, so that the changes since the last one stay known.</param>
-    public IEntriesCut BeginCut(bool isTrial = false)
+    public IEntriesCut BeginCut()
     {
         if (_cut is not null)
             throw new InvalidOperationException("One cut at a time.");
         _firstInCut = History.Start;
-        if (isTrial)
-            MarkChanges(_firstChange);
-        else
-            BeginChanges();
+        MarkChanges(_firstChange);
         return _cut = HasHistory ? new PastEntries(this, History.BeginBlock()) : new FrozenEntries(Store, space);
     }
 

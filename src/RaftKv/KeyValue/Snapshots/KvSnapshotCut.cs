@@ -40,7 +40,10 @@ internal sealed class KvSnapshotCut : ISnapshotCut
         }
         else
         {
-            _entries = state.BeginCut(isTrial);
+            _entries = state.BeginCut();
+            // A trial gives no snapshot, so the changes since the last one must stay known.
+            if (!isTrial)
+                state.BeginChanges();
             _parts = new([WriteEntries, WriteSessions, WriteHistory]);
         }
 
