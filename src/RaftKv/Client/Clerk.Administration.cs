@@ -49,8 +49,8 @@ public sealed partial class Clerk
     public async ValueTask<Configuration> ChangeMembersAsync(
         IReadOnlyList<MemberChange> changes, bool force = false, CancellationToken cancellationToken = default)
     {
-        await _administration.AskMembersAsync(
-            new MembershipRequest([.. changes], WhenSettled: false) { Force = force }, cancellationToken).OnLoopOrPool();
+        var request = new MembershipRequest([.. changes], WhenSettled: false) { Force = force };
+        await _administration.AskMembersAsync(request, cancellationToken).OnLoopOrPool();
         return await GetSettledMembersAsync(cancellationToken).OnLoopOrPool();
     }
 

@@ -40,7 +40,8 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
         NodePlatform platform, ClerkOptions options, Func<NodePlatform, string, ClerkOptions, IKvChannel> open)
     {
         options.Validate();
-        _platform = options.Time is { } time ? platform with { Time = new ForeignClock(time, platform.Loop) } : platform;
+        _platform =
+            options.Time is { } time ? platform with { Time = new ForeignClock(time, platform.Loop) } : platform;
         _options = options = options with
         {
             // A configuration binder may still write into the caller's objects.
