@@ -4,7 +4,7 @@ namespace RaftKv.Bench;
 
 /// <summary>A replicated class whose objects have eleven fields and a timer each.</summary>
 [ClassVersion(1)]
-internal sealed class Accounts
+internal class Accounts
 {
     private readonly Dictionary<string, Account> _accounts = [];
 
@@ -45,6 +45,19 @@ internal sealed class Accounts
     public void Reset(string id) => _accounts[id].Used = 0;
 
     private static string IdOf(int number) => $"account-{unchecked((uint)number * 2654435761u):x8}";
+
+    [ClassVersion(2)]
+    public sealed class WithNewField : Accounts
+    {
+        public int Fee { get; set; }
+    }
+
+    [ClassVersion(3)]
+    [Removed(nameof(Fee))]
+    public sealed class WithRemovedField : Accounts
+    {
+        public int Fee { get; set; }
+    }
 
     private sealed record Account(string Owner, Plan Plan, DateTimeOffset OpenedAt, Guid Key, long ResetTimer)
     {

@@ -18,7 +18,7 @@ internal sealed class AccountsProcess : IDisposable
 
     private readonly Process _process;
 
-    public AccountsProcess(int id, string[] addresses, string directory, bool keepsShadow)
+    public AccountsProcess(int id, string[] addresses, string directory, bool keepsShadow, int version)
     {
         _process = Process.Start(new ProcessStartInfo("dotnet", [typeof(Accounts).Assembly.Location, Command])
         {
@@ -41,13 +41,20 @@ internal sealed class AccountsProcess : IDisposable
             .. addresses.Select((address, position) => $"Members:{position + 1}={address}"),
         ];
         _process.StandardInput.WriteLine(string.Join('\t', settings));
+        _process.StandardInput.WriteLine(version);
     }
 
     public static async Task ServeAsync()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
         var settings = Console.ReadLine()!.Split('\t');
-        builder.Services.AddReplicated<Accounts>(new ConfigurationBuilder().AddCommandLine(settings).Build());
+        var section = new ConfigurationBuilder().AddCommandLine(settings).Build();
+        _ = Console.ReadLine() switch
+        {
+            "1" => builder.Services.AddReplicated<Accounts>(section),
+            "2" => builder.Services.AddReplicated<Accounts.WithNewField>(section),
+            _ => builder.Services.AddReplicated<Accounts.WithRemovedField>(section),
+        };
         using var host = builder.Build();
         await host.StartAsync();
         await Task.Factory.StartNew(Answer, default, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -55,6 +62,10 @@ internal sealed class AccountsProcess : IDisposable
 
     /// <summary>The size of the class. It changes only at the end of a comparison or a snapshot.</summary>
     public Task<long> ClassBytesAsync() => AskAsync("raftkv_class_bytes");
+
+    public Task<long> VersionAsync() => AskAsync("raftkv_class_version");
+
+    public Task<long> LogEntriesAsync() => AskAsync("raftkv_log_entries");
 
     public Task<long> LiveHeapBytesAsync() => AskAsync(LiveHeap);
 

@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using RaftKv.Classes;
 using RaftKv.Client;
+using RaftKv.Consensus;
 
 namespace RaftKv.Bench;
 
-/// <summary>Measures how long the calls of a large class wait during its snapshots and comparisons.</summary>
+/// <summary>Measures how long the calls of a large class wait during snapshots, comparisons and upgrades.</summary>
 internal sealed class ClassStateBench(int servers) : IDisposable
 {
     private const int FirstPort = 17520;
@@ -12,11 +13,13 @@ internal sealed class ClassStateBench(int servers) : IDisposable
     private const int Callers = 4;
 
     private static readonly TimeSpan _betweenCalls = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan _betweenLooks = TimeSpan.FromSeconds(1);
 
     private readonly string[] _addresses = [.. Enumerable.Range(FirstPort, servers).Select(one => $"127.0.0.1:{one}")];
     private readonly DirectoryInfo _root = Directory.CreateTempSubdirectory("raftkv-class-");
     private readonly Dictionary<int, AccountsProcess> _servers = [];
     private int _charges;
+    private int _version = 1;
 
     /// <summary>Starts one server twice with the same data: without a shadow, and with one.</summary>
     public static async Task MeasurePausesAsync(int objects)
@@ -40,32 +43,28 @@ internal sealed class ClassStateBench(int servers) : IDisposable
         for (var id = 1; id <= 3; id++)
             bench.Start(id, $"{id}", keepsShadow: true);
         await bench.FillAsync(objects);
-        await using var clerk = Connect(bench._addresses);
-        await RunAsync("snapshots", bench.TakeSnapshotsAsync);
-        var leader = (await clerk.GetStatusAsync(bench._addresses[0])).Leader.Value;
-        await RunAsync("a kill of the leader, and its start", () =>
-        {
-            bench.Kill(leader);
-            return bench.Start(leader, $"{leader}", keepsShadow: true).ClassBytesAsync();
-        });
-        await RunAsync("snapshots", bench.TakeSnapshotsAsync);
-        Console.WriteLine($"{bench._charges} charges were acknowledged");
-        foreach (var id in bench._servers.Keys.Order())
-            await bench.AuditAsync(id);
+        await bench.CountElectionsAsync("snapshots", bench.TakeSnapshotsAsync);
+        var leader = (await bench.StatusAsync(1)).Leader.Value;
+        await bench.CountElectionsAsync("a kill of the leader, and its start", () => bench.RestartAsync(leader));
+        await bench.CountElectionsAsync("snapshots", bench.TakeSnapshotsAsync);
+        await bench.AuditAsync();
+    }
 
-        async Task RunAsync(string name, Func<Task> work)
-        {
-            var before = await TermAsync();
-            await bench.CallDuringAsync(name, work);
-            Console.WriteLine($"    {await TermAsync() - before} elections");
-        }
-
-        async Task<long> TermAsync()
-        {
-            await Task.WhenAll(bench._servers.Values.Select(server => server.WaitUntilIdleAsync()));
-            var statuses = await Task.WhenAll(bench._addresses.Select(async one => await clerk.GetStatusAsync(one)));
-            return statuses.Max(status => status.Term.Value);
-        }
+    /// <summary>Lets one of three servers with shadows install a snapshot, and then deploys two versions.</summary>
+    public static async Task UpgradeAsync(int objects)
+    {
+        using var bench = new ClassStateBench(servers: 3);
+        for (var id = 1; id <= 3; id++)
+            bench.Start(id, $"{id}", keepsShadow: true);
+        await bench.FillAsync(AccountsPerCall);
+        await bench._servers[3].WaitUntilIdleAsync();
+        bench.Kill(3);
+        await bench.FillAsync(objects - AccountsPerCall);
+        await bench.CompactLogsAsync();
+        await bench.CountElectionsAsync("a lagging server installs a snapshot", () => bench.CatchUpAsync(3));
+        await bench.DeployAsync("a version adds a field");
+        await bench.DeployAsync("a version removes a field");
+        await bench.AuditAsync();
     }
 
     public void Dispose()
@@ -82,13 +81,92 @@ internal sealed class ClassStateBench(int servers) : IDisposable
         OperationTimeout = TimeSpan.FromMinutes(5),
     });
 
-    private AccountsProcess Start(int id, string directory, bool keepsShadow) =>
-        _servers[id] = new AccountsProcess(id, _addresses, Path.Combine(_root.FullName, directory), keepsShadow);
+    private AccountsProcess Start(int id, string directory, bool keepsShadow) => _servers[id] =
+        new AccountsProcess(id, _addresses, Path.Combine(_root.FullName, directory), keepsShadow, _version);
 
     private void Kill(int id)
     {
         _servers[id].Dispose();
         _servers.Remove(id);
+    }
+
+    private Task RestartAsync(int id)
+    {
+        Kill(id);
+        return CatchUpAsync(id);
+    }
+
+    private async Task CatchUpAsync(int id)
+    {
+        await Start(id, $"{id}", keepsShadow: true).ClassBytesAsync();
+        await WaitForNextCallAsync();
+    }
+
+    /// <summary>Waits until all servers have applied a further call, and so have ended their pauses.</summary>
+    private async Task WaitForNextCallAsync()
+    {
+        await using var clerk = Connect(_addresses);
+        await ChargeAsync(new ReplicatedClient<Accounts>(clerk));
+        var committed = (await StatusesAsync()).Max(status => status.Applied);
+        while ((await StatusesAsync()).Any(status => status.Applied < committed))
+            await Task.Delay(_betweenLooks);
+    }
+
+    /// <summary>Restarts a follower last, so that an election at the beginning of the version stands out.</summary>
+    private async Task DeployAsync(string name)
+    {
+        _version++;
+        List<int> old = [1, 2, 3];
+        while (old.Count > 0)
+        {
+            var leader = (await StatusAsync(old[0])).Leader.Value;
+            var id = old.Contains(leader) ? leader : old[0];
+            old.Remove(id);
+            var restart = id == leader ? "the leader restarts" : "a follower restarts";
+            await CountElectionsAsync(old.Count > 0 ? restart : $"{restart}, and {name}", async () =>
+            {
+                await RestartAsync(id);
+                while (old.Count == 0 && await _servers[id].VersionAsync() < _version)
+                    await Task.Delay(_betweenLooks);
+                await WaitForNextCallAsync();
+            });
+        }
+    }
+
+    /// <summary>Makes calls until no running server has the present entries in its log.</summary>
+    private async Task CompactLogsAsync()
+    {
+        await using var clerk = Connect(_addresses);
+        var accounts = new ReplicatedClient<Accounts>(clerk);
+        var present = (await StatusAsync(1)).Applied;
+        foreach (var (id, server) in _servers)
+        {
+            while ((await StatusAsync(id)).Applied - present <= await server.LogEntriesAsync())
+                await Task.WhenAll(Enumerable.Range(0, 200).Select(_ => ChargeAsync(accounts)));
+        }
+    }
+
+    private async Task CountElectionsAsync(string name, Func<Task> work)
+    {
+        var before = await TermAsync();
+        await CallDuringAsync(name, work);
+        Console.WriteLine($"    {await TermAsync() - before} elections");
+    }
+
+    private async Task<long> TermAsync()
+    {
+        await Task.WhenAll(_servers.Values.Select(server => server.WaitUntilIdleAsync()));
+        return (await StatusesAsync()).Max(status => status.Term.Value);
+    }
+
+    private Task<ServerStatus[]> StatusesAsync() => Task.WhenAll(_servers.Keys.Select(StatusAsync));
+
+    private async Task<ServerStatus> StatusAsync(int id)
+    {
+        var address = _addresses[id - 1];
+        await using var clerk = RaftKvClient.Connect(
+            RaftKvClient.Options(address) with { AttemptTimeout = TimeSpan.FromSeconds(10) });
+        return await clerk.GetStatusAsync(address);
     }
 
     private async Task FillAsync(int objects)
@@ -121,7 +199,7 @@ internal sealed class ClassStateBench(int servers) : IDisposable
         var inComparison = await CallDuringAsync("a comparison", async () =>
         {
             while (await server.ClassBytesAsync() == classBytes)
-                await Task.Delay(TimeSpan.FromSeconds(1));
+                await Task.Delay(_betweenLooks);
         });
         var inSnapshot = await CallDuringAsync("a snapshot", TakeSnapshotsAsync);
         var liveBytes = await server.LiveHeapBytesAsync();
@@ -165,6 +243,13 @@ internal sealed class ClassStateBench(int servers) : IDisposable
         await accounts.CallAsync(a => a.Charge(number));
         Interlocked.Increment(ref _charges);
         return watch.Elapsed;
+    }
+
+    private async Task AuditAsync()
+    {
+        Console.WriteLine($"{_charges} charges were acknowledged");
+        foreach (var id in _servers.Keys.Order())
+            await AuditAsync(id);
     }
 
     private async Task AuditAsync(int id)

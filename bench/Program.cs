@@ -7,6 +7,7 @@ const string Usage = """
            class [SECONDS]    commands of a replicated class against puts, in turns of 2 s on three servers
            class-state [N]    the pauses of a class with a million objects, without and with its shadow
            class-kill [N]     three servers of a class with 300,000 objects and shadows, under load, with a kill
+           class-upgrade [N]  the same servers: one installs a snapshot, and two versions change the fields
            class-limit [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
            full PROGRAM serve|etcd [MIB[:KEYS]...]  fills three members with so much memory, and operates them
                                      The default is 1024:1000000 600 300. Without KEYS, it writes until they refuse
@@ -78,6 +79,9 @@ switch (args[0])
         return 0;
     case AccountsProcess.Command:
         await AccountsProcess.ServeAsync();
+        return 0;
+    case "class-upgrade":
+        await ClassStateBench.UpgradeAsync(number > 0 ? (int)number : 300_000);
         return 0;
     case "class-limit":
         await ClassLimitBench.RunAsync(number > 0 ? (int)number : 50);
