@@ -89,6 +89,7 @@ internal static class Lanes
         public static Lane Refusals { get; } = new(Concern.Crash, 17);
         public static Lane MinorityFaults { get; } = new(Concern.Crash, 30);
         public static Lane RoutineWork { get; } = new(Concern.Crash, 31);
+        public static Lane RestartChecks { get; } = new(Concern.Crash, 32);
         public static Lane DamagedCopy { get; } = new(Concern.Crash, int.MaxValue);
 
         public static Lane SlowLinks { get; } = new(Concern.Partition, 1);
@@ -101,6 +102,7 @@ internal static class Lanes
         public static Lane DiskLoss { get; } = new(Concern.Disk, -3);
         public static Lane SlowReads { get; } = new(Concern.Disk, -7);
         public static Lane HeldFiles { get; } = new(Concern.Disk, -9);
+        public static Lane BackupRequests { get; } = new(Concern.Disk, -10);
 
         public static Lane ClassClocks { get; } = new(Concern.Clock, -2);
         public static Lane LongTurns { get; } = new(Concern.Clock, -3);

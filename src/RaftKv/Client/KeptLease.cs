@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 
@@ -16,6 +17,7 @@ internal sealed class KeptLease
     private readonly CancellationTokenSource _lost = new();
     private bool _hasEnded;
     private long _until;
+    private long _stopBy;
 
     // While the lease belongs to a waiter for a lock: the permits for its requests, and the one for its renewal.
     private Permits? _waiterPermits;
@@ -39,6 +41,12 @@ internal sealed class KeptLease
     /// is left: the owner's clock may be slower than the leader's, and its work needs time to stop.
     /// </summary>
     public bool IsAlive => _time.GetTimestamp() < Volatile.Read(ref _until);
+
+    /// <summary>
+    /// How long the owner's work may still take to stop; zero if the lease may have ended. Any thread may ask. The last
+    /// tenth of the time is left for the clocks, and for ending that work by force.
+    /// </summary>
+    public TimeSpan TimeToStop => Deadline.Until(_time, Volatile.Read(ref _stopBy));
 
     /// <summary>Canceled when the lease ends without its owner's consent.</summary>
     public CancellationToken Lost => _lost.Token;
@@ -80,7 +88,7 @@ internal sealed class KeptLease
                 if (permit is not null)
                     await permit.Signal.WaitAsync(_time, Timeout.InfiniteTimeSpan, patience.Token);
                 return await _clerk.RevokeLeaseAsync(Id, patience.Token);
-            });
+            }).OnLoopOrPool();
         }
         catch (Exception failure) when (
             failure is ClerkException or OperationCanceledException or ObjectDisposedException)
@@ -96,6 +104,7 @@ internal sealed class KeptLease
 
     private async Task RenewAsync(long asked)
     {
+        Tracing.LeaveTrace();
         var isKnown = true;
         while (isKnown)
         {
@@ -111,6 +120,8 @@ internal sealed class KeptLease
                 isKnown = await _clerk.KeepLeaseAsync(Id, Ended) is not null;
                 if (isKnown)
                     Extend(asked);
+                else
+                    Volatile.Write(ref _stopBy, asked);
             }
             catch (ClerkException)
             {
@@ -130,11 +141,13 @@ internal sealed class KeptLease
         if (_hasEnded)
             return;
         Volatile.Write(ref _until, asked + Part(4, 5));
+        Volatile.Write(ref _stopBy, asked + Part(9, 10));
         _timer.Change(Deadline.Until(_time, _until), Timeout.InfiniteTimeSpan);
     }
 
     private void OnTimer()
     {
+        Assertions.OnLoop(_clerk.Loop);
         // A renewal may have come first.
         if (!IsAlive)
             Close(isLost: true);
