@@ -32,17 +32,11 @@ public static partial class ReplicatedServices
     /// <exception cref="InvalidOperationException">An option is unknown, or has another type.</exception>
     /// <exception cref="FormatException">An address is not of the form host:port.</exception>
     public static IServiceCollection AddReplicated<T>(this IServiceCollection services, IConfiguration configuration)
-        where T : class, new() => services.AddReplicated<T>(configuration, failureStatus: null, tags: null);
+        where T : class, new() => Add<T>(services, configuration, failureStatus: null, tags: null);
 
-    /// <summary>Adds a server like the other overload, with settings for its health check.</summary>
-    /// <typeparam name="T">The class.</typeparam>
-    /// <param name="services">The services of a host.</param>
-    /// <param name="configuration">The server's section of the configuration.</param>
-    /// <param name="failureStatus">What the health check reports when it fails. Default: unhealthy.</param>
-    /// <param name="tags">The tags by which an endpoint selects the health check.</param>
-    public static IServiceCollection AddReplicated<T>(
-        this IServiceCollection services, IConfiguration configuration, HealthStatus? failureStatus = null,
-        IEnumerable<string>? tags = null)
+    internal static IServiceCollection Add<T>(
+        IServiceCollection services, IConfiguration configuration, HealthStatus? failureStatus,
+        IEnumerable<string>? tags)
         where T : class, new()
     {
         var options = ClassHostOptions.Read(configuration);
