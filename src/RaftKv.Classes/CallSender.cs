@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Classes;
 
@@ -25,6 +26,12 @@ internal sealed class CallSender(
             {
                 Refusal = full.Refusal,
             };
+        }
+        catch (KvRejectedException denial)
+            when (denial.Message.StartsWith(ClassPermissions.Denied, StringComparison.Ordinal))
+        {
+            // The server may have refused the session, and so never have seen the method.
+            throw new KvRejectedException($"{method}: {denial.Message}") { Refusal = denial.Refusal };
         }
         catch (KvRejectedException rejection) when (replicated.Schema is not null && rejection.Refusal is null)
         {

@@ -64,6 +64,9 @@ internal sealed class ClassHostOptions
 
     public string ClientCaFile { get; set; } = "";
 
+    /// <summary>See <see cref="PermissionSettings"/>; <see langword="null"/>: every client may do everything.</summary>
+    public IConfigurationSection? Permissions { get; set; }
+
     public bool AllowPlaintext { get; set; }
 
     public int ElectionTimeoutMs { get; set; } = 300;
@@ -87,6 +90,9 @@ internal sealed class ClassHostOptions
                 $"Start must be one of {string.Join(", ", Enum.GetNames<ClassStart>())}, but is '{start}'.");
         var options = new ClassHostOptions();
         section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
+        // The binder cannot tell a missing section from an empty one, which admits no client.
+        options.Permissions = section.GetChildren().FirstOrDefault(
+            child => child.Key.Equals(nameof(Permissions), StringComparison.OrdinalIgnoreCase));
         return options;
     }
 
@@ -118,6 +124,10 @@ internal sealed class ClassHostOptions
                 $"KeepHistoryMegabytes is {KeepHistoryMegabytes}; it must be 0, or at least {LeastHistoryMegabytes}.");
         if (KeepShadow && hosted.Newest.Number == 0)
             throw new ArgumentException($"KeepShadow needs a version. Give {hosted.Name} [ClassVersion(1)].");
+        var permissions = Permissions is null ? null : PermissionSettings.Read(Permissions);
+        if (permissions is not null && string.IsNullOrEmpty(ClientCaFile))
+            throw new ArgumentException(
+                "Permissions knows clients by their certificates. Give CaFile, CertFile, KeyFile and ClientCaFile.");
         Tls()?.Validate();
         if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListenAddress ?? address).IsLoopback)
             throw new ArgumentException(
@@ -141,6 +151,7 @@ internal sealed class ClassHostOptions
             },
             Storage = new StorageOptions { History = History() },
             KeyValue = new KvOptions { Class = hosted },
+            Permissions = permissions,
         };
         server.Validate();
         return NodeMemory.Fit(server);

@@ -37,6 +37,9 @@ internal sealed record ClassSettings
     /// <summary>Whether such servers have <c>WaitForAllMembers</c>; see <see cref="Clients.ClassGrowth"/>.</summary>
     public bool WaitsForAllMembers { get; init; }
 
+    /// <summary>Whether the servers have permissions; see <see cref="Clients.ClassDashboard"/>.</summary>
+    public bool HasDashboard { get; init; }
+
     /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
     public static ClassSettings? Draw(
         IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode, TimeSpan electionTimeout)
@@ -44,6 +47,7 @@ internal sealed record ClassSettings
         // Other kinds count on calm servers.
         var deploys = kind is SeedKind.General or SeedKind.Snapshots or SeedKind.Rivals or SeedKind.Members
             or SeedKind.ReadLeases;
+        var upgrades = deploys || kind == SeedKind.Operator;
         // A server that is removed before it has run takes a new id, and the faults know each machine by its first.
         var keepsFounders = faults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
         return faults.UpgradesFrom is > 0 and < ProtocolVersions.WithParts ? null : new ClassSettings
@@ -57,9 +61,8 @@ internal sealed record ClassSettings
             BeginsWithWrongClock = Often(choose, "wrong first clock"),
             StartsAuto = deploys && keepsFounders && choose.Choose("starts by itself", 3) > 0,
             WaitsForAllMembers = Often(choose, "waits for all members"),
-            VersionWork = deploys || kind == SeedKind.Operator
-                ? electionTimeout * Pick(choose, "work for a version", 0, 3, 3, 5)
-                : default,
+            VersionWork = upgrades ? electionTimeout * Pick(choose, "work for a version", 0, 3, 3, 5) : default,
+            HasDashboard = (upgrades || kind == SeedKind.Availability) && choose.Choose("dashboard", 4) > 0,
         };
     }
 }

@@ -252,6 +252,33 @@ public sealed class ClassHostTests : IDisposable
         Assert.Equal(1, await counter.CallAsync(c => c.Add(0)));
     }
 
+    [Fact]
+    public async Task Permissions_bind_a_client_by_its_certificate_but_not_the_host()
+    {
+        var folder = _directory.File("certs");
+        using (var certs = new ProgramProcess("certs", folder))
+            Assert.True(await certs.ExitCodeAsync() == 0, certs.Output);
+        using var host = await StartAsync<VersionedCounter>(
+            1, members: 1, "Start=Init", $"CaFile={folder}/ca.crt", $"CertFile={folder}/node.crt",
+            $"KeyFile={folder}/node.key", $"ClientCaFile={folder}/client-ca.crt", "Permissions:Query:0=client");
+        await using var clerk = RaftKvClient.Connect(RaftKvClient.Options($"127.0.0.1:{_firstPort}") with
+        {
+            Tls = new()
+            {
+                CaFile = $"{folder}/ca.crt",
+                CertFile = $"{folder}/client.crt",
+                KeyFile = $"{folder}/client.key",
+            },
+        });
+        var dashboard = new ReplicatedClient<VersionedCounter>(clerk);
+
+        await host.Services.GetRequiredService<ReplicatedClient<VersionedCounter>>().CallAsync(c => c.Add(1));
+        var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => dashboard.CallAsync(c => c.Add(-5)));
+
+        Assert.Contains("'client' may only run queries", refusal.Message, StringComparison.Ordinal);
+        Assert.True(await dashboard.CallAsync(c => c.IsPositive()));
+    }
+
     [Theory]
     [InlineData("Id=7", "Id 7 is not among Members")]
     [InlineData("DataDir=x", "DataDir")]

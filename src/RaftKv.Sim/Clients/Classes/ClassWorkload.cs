@@ -19,6 +19,7 @@ internal sealed class ClassWorkload : IWorkload
     private readonly ClassClocks _clocks;
     private readonly ClassReplays _replays;
     private readonly AutoStart? _autoStart;
+    private readonly ClassDashboard? _dashboard;
     private int _lastClient;
 
     // The position of a visitor's first call, if the state was far beyond its room then.
@@ -37,6 +38,14 @@ internal sealed class ClassWorkload : IWorkload
         _clocks.SetFirstClock();
         if (configuration.Class is { StartsAuto: true, WaitsForAllMembers: var waitsForAll })
             _autoStart = new AutoStart(run.World, cluster, waitsForAll);
+        if (configuration.Class is { HasDashboard: true })
+            _dashboard = new ClassDashboard(run.World, cluster, configuration.ElectionTimeout);
+        // Calls wait outside the log for a version. Only another entry, such as a new session, makes the leader lag.
+        Servers.Pauses.Began += (server, _) =>
+        {
+            if (server.Replica.Raft.Role == Role.Leader)
+                _dashboard?.Visit(server.Node.Options.Address);
+        };
         BeginHistory();
     }
 
@@ -44,7 +53,7 @@ internal sealed class ClassWorkload : IWorkload
 
     public IEnumerable<string> Waiting => _clients.SelectMany(client => client.Waiting);
 
-    public bool IsDone => _clients.TrueForAll(client => client.IsClosed);
+    public bool IsDone => _clients.TrueForAll(client => client.IsClosed) && _dashboard is not { OpenVisits: > 0 };
 
     public TimeSpan LongestPause => _configuration.ElectionTimeout * 20;
 
@@ -60,6 +69,7 @@ internal sealed class ClassWorkload : IWorkload
         Servers.Start();
         _clocks.Start();
         _replays.Start();
+        _dashboard?.Start();
         _clients.ForEach(client => client.Start());
     }
 
@@ -80,6 +90,7 @@ internal sealed class ClassWorkload : IWorkload
         Servers.Stop();
         _clocks.Stop();
         _replays.Stop();
+        _dashboard?.Stop();
         _clients.ForEach(client => client.Close());
     }
 

@@ -14,6 +14,7 @@ internal sealed class BlankServer : IRpcService, IDisposable
 {
     private readonly RpcServer _server;
     private readonly NodeId _id;
+    private readonly ClassPermissions? _permissions;
     private readonly SortedSet<string> _callers = new(StringComparer.Ordinal);
 
     /// <summary>Starts to listen.</summary>
@@ -21,6 +22,7 @@ internal sealed class BlankServer : IRpcService, IDisposable
     public BlankServer(KvServerOptions options, NodePlatform platform)
     {
         _id = options.Replica.Raft.Id;
+        _permissions = options.Permissions;
         var self = new RpcIdentity(options.ClusterId, _id, options.Address) { Versions = options.Versions };
         _server = new RpcServer(platform, self, options.ListenAddress ?? options.Address, options.Rpc)
         {
@@ -46,7 +48,7 @@ internal sealed class BlankServer : IRpcService, IDisposable
     /// <inheritdoc/>
     public void OnRequest(in Frame request, RpcReply reply) => reply.Send(
         AdministrationCodec.TryRead(request.Body, out var asked, out _) && asked is StatusRequest
-            ? new KvReply(KvStatus.Ok) { Server = Status }
+            ? _permissions?.RefusalOf(asked, reply) ?? new KvReply(KvStatus.Ok) { Server = Status }
             : new KvReply(KvStatus.NotLeader));
 
     /// <inheritdoc/>

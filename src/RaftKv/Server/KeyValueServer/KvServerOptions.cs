@@ -38,6 +38,9 @@ public sealed record KvServerOptions
     /// <summary>See <see cref="RaftNodeOptions.KeepsIncarnation"/>.</summary>
     internal bool KeepsIncarnation { get; init; }
 
+    /// <summary>See <see cref="RaftNodeOptions.Permissions"/>.</summary>
+    internal ClassPermissions? Permissions { get; init; }
+
     /// <summary>The settings of the node without its store.</summary>
     internal RaftNodeOptions Node => new()
     {
@@ -49,6 +52,7 @@ public sealed record KvServerOptions
         Rpc = Rpc,
         NodesReturn = NodesReturn,
         Versions = Versions,
+        Permissions = Permissions,
         Memory = KeyValue.Memory,
         KeepsIncarnation = KeepsIncarnation && Versions.Newest >= ProtocolVersions.WithIncarnations,
     };

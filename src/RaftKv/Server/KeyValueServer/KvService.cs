@@ -43,6 +43,7 @@ internal sealed class KvService(
         while (request.MayFind && reply.Congestion() is { } congestion)
             await congestion;
         var answer = RefusalOf(request, reply);
+        var isDenied = answer?.Status == KvStatus.Rejected;
         if (answer is null)
         {
             var prepared = Prepare(command, reply);
@@ -56,13 +57,20 @@ internal sealed class KvService(
         if (answer.Status == KvStatus.Ok)
             answer = Disclose(request, answer, reply);
         operations.Add(command.Operation, answer);
-        Audit(request, answer, reply);
+        if (isDenied && node.Options.Permissions is not null)
+            node.Audit.Add(reply.Client, NameOf(request), answer, isDenied);
+        else
+            Audit(request, answer, reply);
         if (_largeReply.IsNeededFor(answer.Result))
             await _largeReply.SendAsync(answer, reply);
         else
             reply.Send(answer);
         command.Trace?.SetTag("raftkv.status", $"{answer.Status}").Stop();
     }
+
+    /// <summary>Names a request without its values or arguments.</summary>
+    private static string NameOf(KvRequest request) =>
+        request.Key.Length == 0 ? $"{request.Operation}" : $"{request.Operation} {request.Key.Quoted()}";
 
     /// <summary>Logs who reads or replaces the users here. The etcd API of a member logs its own callers.</summary>
     private void Audit(KvRequest request, KvReply answer, RpcReply caller)

@@ -21,10 +21,18 @@ internal sealed class AdministrationService(
     {
         if (!AdministrationCodec.TryRead(request.Body, out var asked, out var problem))
             reply.Reject(problem);
+        else if (node.Options.Permissions?.RefusalOf(asked, reply) is { } refusal)
+            Deny(asked, refusal, reply);
         else if (node.Find(request.Route.Group) is { } replica)
             Answer(replica, asked, reply);
         else
             reply.Send(asked is StatusRequest ? Starting() : new KvReply(KvStatus.NotLeader));
+    }
+
+    private void Deny(AdministrationRequest request, KvReply refusal, RpcReply reply)
+    {
+        Audit(reply.Client, $"{request}", refusal, isDenied: true);
+        reply.Send(refusal);
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.

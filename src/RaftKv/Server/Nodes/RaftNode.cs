@@ -116,7 +116,7 @@ public sealed class RaftNode : IDisposable
     internal NodeLoop Loop => _platform.Loop;
 
     /// <summary>The permissions of clients; <see langword="null"/>: they may do everything.</summary>
-    public IClientAccess? Access { get; set; }
+    public IClientAccess? Access { get => _options.Permissions ?? field; set; }
 
     internal bool HasEtcdApi { get; set; }
 

@@ -49,6 +49,9 @@ public sealed record RaftNodeOptions
     /// </summary>
     internal bool KeepsIncarnation { get; init; }
 
+    /// <summary>What the clients of a class may do; <see langword="null"/>: everything.</summary>
+    internal ClassPermissions? Permissions { get; init; }
+
     /// <summary>The account of the node's memory; <see langword="null"/>: the memory has no limit.</summary>
     internal MemoryAccount? Memory { get; init; }
 
