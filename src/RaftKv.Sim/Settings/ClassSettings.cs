@@ -40,6 +40,9 @@ internal sealed record ClassSettings
     /// <summary>Whether the servers have permissions; see <see cref="Clients.ClassDashboard"/>.</summary>
     public bool HasDashboard { get; init; }
 
+    /// <summary>Whether one more version is deployed after the faults, which let few versions begin.</summary>
+    public bool DeploysAtEnd { get; init; }
+
     /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
     public static ClassSettings? Draw(
         IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode, TimeSpan electionTimeout)
@@ -62,6 +65,7 @@ internal sealed record ClassSettings
             StartsAuto = deploys && keepsFounders && choose.Choose("starts by itself", 3) > 0,
             WaitsForAllMembers = Often(choose, "waits for all members"),
             VersionWork = upgrades ? electionTimeout * Pick(choose, "work for a version", 0, 3, 3, 5) : default,
+            DeploysAtEnd = deploys,
             HasDashboard = (upgrades || kind == SeedKind.Availability) && choose.Choose("dashboard", 4) > 0,
         };
     }

@@ -53,7 +53,7 @@ internal sealed class ClassDashboard : RepeatingFaults
 
     public void Visit(string server)
     {
-        if (IsStopped || _cluster.DoClientsPause)
+        if (_cluster.DoClientsPause)
             return;
         OpenVisits++;
         _host.Post(async () => await VisitAsync(server));

@@ -20,6 +20,9 @@ internal sealed class ClassServers : RepeatingFaults
 
     private const long MemoryLimitBytes = 1L << 30;
 
+    /// <summary>The election time-outs for restarts, an election, and two long checks.</summary>
+    private const int TimeoutsToDeploy = 30;
+
     private readonly SimCluster _cluster;
     private readonly SeedConfiguration _configuration;
     private readonly CheckedClass[] _releases;
@@ -28,6 +31,7 @@ internal sealed class ClassServers : RepeatingFaults
     private readonly ClassReplays _replays;
     private int _deployed;
     private bool _isNextJobSlow;
+    private bool _deploysAtEnd;
 
     public ClassServers(
         ScenarioRun run, SimCluster cluster, SeedConfiguration configuration, ClassUnderTest tested,
@@ -82,6 +86,24 @@ internal sealed class ClassServers : RepeatingFaults
     {
         if (Running.Exists(machine => ClassOn(machine) is { Commands: > 0 } on && on.Version == Code.Newest))
             DeployNext();
+    }
+
+    /// <summary>
+    /// Gives all servers the next release at once, for the checks of the <see cref="Pauses"/>. The version need not
+    /// begin, because a member may be gone, or the state may have an obstacle.
+    /// </summary>
+    public void DeployAtEnd()
+    {
+        DeployIfSettled();
+        var servers = Running;
+        foreach (var old in servers.Where(machine => ClassOn(machine).Object.Class != _releases[_deployed]))
+            old.Exit("gets newer code", _configuration.ElectionTimeout / 4);
+        _deploysAtEnd = true;
+        World.RunUntil(() => servers.TrueForAll(HasBegun), _configuration.ElectionTimeout * TimeoutsToDeploy);
+        _deploysAtEnd = false;
+
+        bool HasBegun(Machine machine) =>
+            machine.Server?.Class is { IsWorkerBusy: false } && ClassOn(machine).Version == Code.Newest;
     }
 
     /// <summary>The checks have found the states equal and storable, so no server may say otherwise.</summary>
@@ -142,7 +164,7 @@ internal sealed class ClassServers : RepeatingFaults
         else
             await Task.Yield();
         await (machine?.WorkerDelay ?? Task.CompletedTask);
-        if (machine?.Server is { } server && _configuration.Class is { } settings && !IsStopped)
+        if (machine?.Server is { } server && _configuration.Class is { } settings && (!IsStopped || _deploysAtEnd))
             await Pauses.RunAsync(job, server, settings.VersionWork);
         else
             job();
