@@ -23,9 +23,6 @@ jobs:
           dotnet run -c Release --project src/RaftKv.Sim -- sweep --seeds ${{ github.run_id }}000000.. \
             --shard ${{ matrix.shard }}/4 --time-limit 3600 --reports 10 --json | tee result-${{ matrix.shard }}.txt
         shell: bash
-        env:
-          # The simulator turns this off, because it pays only in long sweeps.
-          DOTNET_TieredPGO: 1
       # failures/ holds a page and a schedule for each failure: replay failures/seed-SEED.json
       - if: always()
         uses: actions/upload-artifact@v7
