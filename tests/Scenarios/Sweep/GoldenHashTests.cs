@@ -34,6 +34,10 @@ public sealed class GoldenHashTests
             () => Assert.Equal(HashOf(40), HashOf(40)),
             () => Assert.NotEqual(HashOf(40), HashOf(41)));
 
+    [Fact]
+    public void The_watchdog_changes_no_run() =>
+        Assert.Equal(HashOf(40), (Schedule.Of(40) with { IsWatched = false }).Run().TraceHash);
+
     private static UInt128 HashOf(ulong seed) => Simulation.Run(Schedule.Of(seed)).TraceHash;
 
     private static string ThisFile([CallerFilePath] string path = "") => path;
