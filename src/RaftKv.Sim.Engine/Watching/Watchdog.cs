@@ -18,7 +18,7 @@ internal sealed record Watchdog
 
     private const int StackBytes = 16 * 1024 * 1024;
 
-    /// <summary>Code that may be slow, such as a user's or the check of a history, gets so many times as long.</summary>
+    /// <summary>A user's code and the check of a history may be slow, and get so many times as long.</summary>
     private const int SlowFactor = 10;
 
     /// <summary>Code that uses no CPU, for example in a deadlock, gets so many times as long.</summary>
