@@ -3,6 +3,7 @@ using System.Diagnostics.Metrics;
 using System.Globalization;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using RaftKv.Extensions;
 
 namespace RaftKv.Bench;
@@ -47,6 +48,9 @@ internal sealed class AccountsProcess : IDisposable
     public static async Task ServeAsync()
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
+        // The servers' logs tell the cause of an election.
+        if (Environment.GetEnvironmentVariable("BENCH_LOG") is not null)
+            builder.Logging.AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Trace);
         var settings = Console.ReadLine()!.Split('\t');
         var section = new ConfigurationBuilder().AddCommandLine(settings).Build();
         _ = Console.ReadLine() switch

@@ -116,21 +116,17 @@ internal sealed class ClassStateBench(int servers) : IDisposable
     private async Task DeployAsync(string name)
     {
         _version++;
-        List<int> old = [1, 2, 3];
-        while (old.Count > 0)
+        await CountElectionsAsync("server 1 restarts", () => RestartAsync(1));
+        await CountElectionsAsync("server 2 restarts", () => RestartAsync(2));
+        await using (var clerk = Connect(_addresses))
+            await clerk.TransferLeadershipAsync(1);
+        await CountElectionsAsync($"a follower restarts, and {name}", async () =>
         {
-            var leader = (await StatusAsync(old[0])).Leader.Value;
-            var id = old.Contains(leader) ? leader : old[0];
-            old.Remove(id);
-            var restart = id == leader ? "the leader restarts" : "a follower restarts";
-            await CountElectionsAsync(old.Count > 0 ? restart : $"{restart}, and {name}", async () =>
-            {
-                await RestartAsync(id);
-                while (old.Count == 0 && await _servers[id].VersionAsync() < _version)
-                    await Task.Delay(_betweenLooks);
-                await WaitForNextCallAsync();
-            });
-        }
+            await RestartAsync(3);
+            while (await _servers[3].VersionAsync() < _version)
+                await Task.Delay(_betweenLooks);
+            await WaitForNextCallAsync();
+        });
     }
 
     /// <summary>Makes calls until no running server has the present entries in its log.</summary>
