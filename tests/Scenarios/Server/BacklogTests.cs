@@ -43,7 +43,8 @@ public sealed class BacklogTests
 
         async Task<KvResult> PutInNodeAsync()
         {
-            using var clerk = Clerk.InNode(node.Platform, options, node.Options.Address, lab.Leader.ExecuteAsync);
+            // The Clerk stays open, because the end of its session would also keep the write out.
+            var clerk = Clerk.InNode(node.Platform, options, node.Options.Address, lab.Leader.ExecuteAsync);
             return await clerk.ExecuteAsync(KvRequest.Put("dropped", new byte[ValueBytes]), caller.Token);
         }
     });
