@@ -12,7 +12,7 @@ namespace RaftKv.Server;
 internal sealed class LeaderSilence(Raft raft, TimeProvider time, Func<long> now)
 {
     private readonly LinkedList<TaskCompletionSource> _waiting = [];
-    private TaskCompletionSource<NodeId>? _nextLeader;
+    private readonly List<TaskCompletionSource<NodeId>> _waitingForLeader = [];
 
     /// <summary>Waits until the replica hears a leader or leads, but no longer than an election time-out.</summary>
     /// <param name="longest">A further limit of the wait.</param>
@@ -34,21 +34,19 @@ internal sealed class LeaderSilence(Raft raft, TimeProvider time, Func<long> now
     {
         if (raft.Leader != NodeId.None)
             return raft.Leader;
-        _nextLeader ??= new TaskCompletionSource<NodeId>();
-        try
-        {
-            return await _nextLeader.Task.WaitAsync(longest, time);
-        }
-        catch (TimeoutException)
-        {
-            return NodeId.None;
-        }
+        var found = new TaskCompletionSource<NodeId>();
+        _waitingForLeader.Add(found);
+        using var timer =
+            time.CreateTimer(_ => found.TrySetResult(NodeId.None), null, longest, Timeout.InfiniteTimeSpan);
+        var leader = await found.Task;
+        _waitingForLeader.Remove(found);
+        return leader;
     }
 
     /// <summary>Ends the waits if the turn has brought a leader.</summary>
     public void TurnEnded()
     {
-        if (raft.Leader != NodeId.None)
+        if (_waitingForLeader.Count > 0 && raft.Leader != NodeId.None)
             ReportLeader();
         if (_waiting.Count > 0 && !raft.MissesLeader(now()))
             EndSilence();
@@ -63,9 +61,8 @@ internal sealed class LeaderSilence(Raft raft, TimeProvider time, Func<long> now
 
     private void ReportLeader()
     {
-        var next = _nextLeader;
-        _nextLeader = null;
-        next?.SetResult(raft.Leader);
+        foreach (var found in _waitingForLeader.ToArray())
+            found.TrySetResult(raft.Leader);
     }
 
     private void EndSilence()
