@@ -54,8 +54,8 @@ internal sealed partial class StoreNode(
         var ofServer = options.Server with { NodesReturn = shards > 0, KeepsIncarnation = true };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
-        if (options.Plan is not null)
-            server.Node.MayEnterLate = new LateFounder(server, options.Server, options.Plan).MayHear;
+        if (options.Plan is { } plan)
+            server.Node.MayEnterLate = new LateFounder(server.Node, server.Replica, options.Server, plan).MayHear;
         server.Node.Health.Configured = options.Members;
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
         server.Node.HasEtcdApi = options.HasEtcdPort || server.Node.Health.HasEtcdFlags;

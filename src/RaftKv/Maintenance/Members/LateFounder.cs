@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Storage;
-using RaftKv.Wire;
 
 namespace RaftKv.Maintenance;
 
@@ -13,51 +13,49 @@ namespace RaftKv.Maintenance;
 /// <see cref="MemberPublisher"/> says that a founder has run only when its directory has entered the cluster. So a
 /// cluster that knows it any earlier has known another directory, whose votes and entries are lost.
 /// </remarks>
-internal sealed class LateFounder(KvServer server, KvServerOptions options, MemberPlan plan)
+internal sealed class LateFounder(RaftNode node, Replica<KvResult> replica, KvServerOptions options, MemberPlan plan)
 {
     /// <summary>The servers that were asked, and whether the member may hear them.</summary>
     private readonly Dictionary<(NodeId Server, ulong Incarnation), bool> _mayHear = [];
 
-    private Raft Raft => server.Replica.Raft;
+    private Raft Raft => replica.Raft;
 
-    private bool IsUndecided =>
-        !server.Replica.IsStopped && server.Node is { HasEnteredCluster: false, Incarnation: 0 };
+    private bool IsUndecided => !replica.IsStopped && node is { HasEnteredCluster: false, Incarnation: 0 };
 
     /// <summary>Whether a member has its vote from the founding, and is not known to have run.</summary>
     public static bool IsNewFounder(Member? member) =>
         member is { Role: MemberRole.Voter } && MemberProfile.Of(member) is { HasRun: false };
 
     /// <inheritdoc cref="RaftNode.MayEnterLate"/>
-    public bool MayHear(Hello sender, ulong incarnation)
+    public bool MayHear(NodeId sender, string address, ulong incarnation)
     {
         if (!IsNewFounder(Raft.Configuration.Find(Raft.Id)))
             return true;
-        if (_mayHear.TryAdd((sender.From, incarnation), false))
-            server.Replica.Background.Run(_ => AskAsync(sender, incarnation));
-        return _mayHear[(sender.From, incarnation)];
+        if (_mayHear.TryAdd((sender, incarnation), false))
+            replica.Background.Run(_ => AskAsync(sender, address, incarnation));
+        return _mayHear[(sender, incarnation)];
     }
 
-    private async Task AskAsync(Hello sender, ulong incarnation)
+    private async Task AskAsync(NodeId sender, string address, ulong incarnation)
     {
-        var node = server.Node;
         // The sender may have moved since the founding.
-        string[] addresses = Raft.Configuration.Find(sender.From) is { } known && known.Address != sender.Address
-            ? [sender.Address, known.Address]
-            : [sender.Address];
+        string[] addresses = Raft.Configuration.Find(sender) is { } known && known.Address != address
+            ? [address, known.Address]
+            : [address];
         await using var calls = new MemberCalls(node.Platform, options);
         while (IsUndecided)
         {
             var answers = await calls.AskAsync(addresses, node.Founding, incarnation);
-            var status = answers.Select(answer => answer.Status).FirstOrDefault(each => each?.Id == sender.From);
+            var status = answers.Select(answer => answer.Status).FirstOrDefault(each => each?.Id == sender);
             if (!IsUndecided)
                 return;
             var hasRun = MemberProfile.Of(status?.Configuration.Find(Raft.Id)) is { HasRun: true };
             // Any other server may be the remains of a cluster that the operator has replaced on purpose.
             if (hasRun && status is { Role: Role.Leader })
-                throw Refusal(sender);
+                throw Refusal(address);
             if (!hasRun && status is { Configuration.Members.Count: > 0 })
             {
-                _mayHear[(sender.From, incarnation)] = true;
+                _mayHear[(sender, incarnation)] = true;
                 return;
             }
 
@@ -65,8 +63,8 @@ internal sealed class LateFounder(KvServer server, KvServerOptions options, Memb
         }
     }
 
-    private MissingStorageException Refusal(Hello leader) => new(
+    private MissingStorageException Refusal(string leader) => new(
         $"Member {plan.Profile.Name} has a new directory, and the cluster knows that it has run: its leader is at "
-        + $"{leader.Address}. Look for its data: is {plan.Advice.Directory} right, and the volume mounted? If the data "
+        + $"{leader}. Look for its data: is {plan.Advice.Directory} right, and the volume mounted? If the data "
         + $"is lost, the member must not vote again, so move the new directory away. {plan.Advice.Replace}");
 }

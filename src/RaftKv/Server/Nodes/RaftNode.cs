@@ -101,7 +101,7 @@ public sealed class RaftNode : IDisposable
     internal bool HasEnteredCluster => _incarnation?.IsDecidedDurably ?? true;
 
     /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
-    internal Func<Hello, ulong, bool> MayEnterLate { get; set; } = static (_, _) => true;
+    internal Func<NodeId, string, ulong, bool> MayEnterLate { get; set; } = static (_, _, _) => true;
 
     internal RaftNodeOptions Options => _options;
 
@@ -361,7 +361,8 @@ public sealed class RaftNode : IDisposable
     {
         if (!_identity.Admit(sender.Founding))
             return null;
-        if (_incarnation?.HasBegunWithoutNode(stamp) == true && !MayEnterLate(sender, stamp.Incarnation))
+        if (_incarnation?.HasBegunWithoutNode(stamp) == true
+            && !MayEnterLate(sender.From, sender.Address, stamp.Incarnation))
         {
             Find(group)?.Raft.NoteRefused(message, "the sender's cluster may know this member with other data");
             return null;
