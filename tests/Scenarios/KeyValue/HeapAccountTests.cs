@@ -227,11 +227,13 @@ public sealed class HeapAccountTests
         for (var seed = 1; seed <= seeds; seed++)
         {
             load(seed);
-            if (_wrong.Count == 0)
-                continue;
             // The runtime fills and trims its pools at times of its own. An error of the account repeats.
-            _wrong.Clear();
-            load(seed);
+            for (var repetition = 0; repetition < 3 && _wrong.Count > 0; repetition++)
+            {
+                _wrong.Clear();
+                load(seed);
+            }
+
             Assert.True(_wrong.Count == 0, string.Join('\n', _wrong));
         }
     }

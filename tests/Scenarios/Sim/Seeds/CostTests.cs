@@ -11,24 +11,22 @@ namespace RaftKv.Scenarios.Seeds;
 /// </summary>
 public sealed class CostTests
 {
-    private const ulong Seeds = 20;
-
     /// <summary>A change of the servers gives each seed another course, so the figures vary a little.</summary>
     private const double Room = 1.1;
 
     [Theory]
-    [InlineData("consensus", 429, 267.4, 213.6)]
-    [InlineData("etcd", 1424, 60.5, 58.8)]
-    [InlineData("operations", 1529, 46.3, 47.7)]
-    [InlineData("operator", 1060, 111.4, 139.0)]
+    [InlineData("consensus", 20, 429, 267.4, 213.6)]
+    [InlineData("etcd", 40, 3031, 56.6, 57.3)]
+    [InlineData("operations", 20, 1529, 46.3, 47.7)]
+    [InlineData("operator", 20, 1060, 111.4, 139.0)]
     public void Events_and_bytes_for_each_operation_have_not_grown(
-        string focus, int operations, double events, double kilobytes)
+        string focus, ulong seeds, int operations, double events, double kilobytes)
     {
         var saved = ScheduleFile.Read(SavedScheduleTests.PathOf($"{focus}.json"), ClusterScenario.Instance).Schedule;
         // The first run in a process also fills static tables.
         saved.Run();
 
-        var cost = Measure(saved);
+        var cost = Measure(saved, seeds);
 
         // Doing less is no way to pass.
         var isWithin = cost.Operations >= operations / Room
@@ -37,11 +35,11 @@ public sealed class CostTests
         Assert.True(isWithin, $"recorded: {new Cost(operations, events, kilobytes)}, now: {cost}");
     }
 
-    private static Cost Measure(Schedule saved)
+    private static Cost Measure(Schedule saved, ulong seeds)
     {
         var results = new List<SeedResult>();
         var before = GC.GetAllocatedBytesForCurrentThread();
-        for (var seed = 1UL; seed <= Seeds; seed++)
+        for (var seed = 1UL; seed <= seeds; seed++)
             results.Add((saved with { Seed = seed, Plan = null, IsWatched = false }).Run());
         var bytes = GC.GetAllocatedBytesForCurrentThread() - before;
 
