@@ -79,7 +79,11 @@ internal sealed class MemberState : IDisposable
             return;
         _isAsking = true;
         if (await AskWhetherRemoved())
+        {
+            _replica.Notices.MissedRemoval();
             Leave();
+        }
+
         _isAsking = false;
     }
 

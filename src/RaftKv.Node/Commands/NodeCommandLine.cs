@@ -48,7 +48,7 @@ internal static class NodeCommandLine
         {
             return await parsed.InvokeAsync(configuration, cancellationToken);
         }
-        catch (ClerkRefusedException exception)
+        catch (ClerkRefusedException exception) when (!exception.AcceptsClient)
         {
             const string Advice = "--cluster-id names the cluster, and --cacert, --cert and --key give certificates.";
             return await RefuseAsync(parsed, [exception.Message, Advice], error);

@@ -30,7 +30,11 @@ public sealed class ClerkUnavailableException(string message) : ClerkException(m
 /// Every server refused the Clerk, for example because it belongs to another cluster. A write was not and will not be
 /// applied.
 /// </summary>
-public sealed class ClerkRefusedException(string message) : ClerkException(message, null);
+public sealed class ClerkRefusedException(string message) : ClerkException(message, null)
+{
+    /// <summary>Whether the cluster accepts the client, so that its name and certificates are not the cause.</summary>
+    internal bool AcceptsClient { get; init; }
+}
 
 /// <summary>
 /// The write was sent, but no response arrived before the timeout, the cancellation or the disposal of the Clerk. It

@@ -124,6 +124,11 @@ internal static class StoreBackup
                     silent.Add(servers[i]);
                     skipped?.Invoke(servers[i], failure);
                 }
+                catch (ClerkRefusedException refusal)
+                {
+                    var message = $"{servers[i]} gives no backup. {refusal.Message}";
+                    throw new ClerkRefusedException(message) { AcceptsClient = true };
+                }
             }
         }
 

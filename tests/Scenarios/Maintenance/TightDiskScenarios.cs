@@ -28,6 +28,10 @@ public sealed class TightDiskScenarios
 
         Assert.InRange((lab.World.Now - began).TotalSeconds, 0, 1);
         Assert.Contains("Free some space", refusal.Message);
+        Assert.StartsWith($"{leader.Address} gives no backup", refusal.Message);
+        Assert.Contains($"about {leader.Server!.StateMachine.StateBytes} bytes", refusal.Message);
+        Assert.True(refusal.AcceptsClient);
+        Assert.All(nodes, node => Assert.Contains("no room for a backup", $"{node.LastWarning?.Line}"));
         Assert.DoesNotContain("etcdctl", refusal.Message);
         LeaveFree(leader, 1 << 20);
         lab.Ask(nodes, async clerk =>

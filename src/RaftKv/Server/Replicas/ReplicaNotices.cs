@@ -101,6 +101,12 @@ internal sealed class ReplicaNotices(
     public void CannotShrink(string reason) =>
         ReplicaLog.Noticed(logger, LogLevel.Warning, name, $"keeps the files of deleted data: {reason}");
 
+    public void RefusesSnapshot(string reason) =>
+        ReplicaLog.Noticed(logger, LogLevel.Warning, name, $"has no room for a backup or a peer's repair: {reason}");
+
+    public void MissedRemoval() => ReplicaLog.Noticed(
+        logger, LogLevel.Warning, name, "was removed while it was down or cut off. To return, it needs a new id");
+
     public void CannotReceive(string reason) => ReplicaLog.Noticed(
         logger, LogLevel.Warning, name, $"cannot catch up until its disk has more room: {reason}");
 

@@ -184,7 +184,10 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
         catch (DiskFullException full)
         {
-            _refusal = (wanted, now(), full.Message);
+            // The snapshot may have ended early, so its own figure can be far too low.
+            var reason = $"{full.Message}. The whole state has about {machine.StateBytes} bytes";
+            _refusal = (wanted, now(), reason);
+            notices.RefusesSnapshot(reason);
         }
 
         _isPreparingForClient = false;
