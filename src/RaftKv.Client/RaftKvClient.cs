@@ -24,6 +24,7 @@ public static class RaftKvClient
     /// <exception cref="IOException">The files for TLS cannot be used.</exception>
     public static Clerk Connect(ClerkOptions options, ILoggerFactory? logging = null)
     {
+        ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         foreach (var endpoint in options.Endpoints)
             HostPort.ParseRemote(endpoint);

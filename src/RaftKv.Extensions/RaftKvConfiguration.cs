@@ -35,6 +35,7 @@ public static class RaftKvConfiguration
     public static IConfigurationBuilder AddRaftKv(
         this IConfigurationBuilder builder, ClerkOptions options, string prefix, bool optional = false)
     {
+        ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         var shared = _waits.GetOrCreateValue(builder);
         return builder.Add(new Source(options, prefix, optional ? shared : null, shared.Log));

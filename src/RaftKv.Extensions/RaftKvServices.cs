@@ -25,6 +25,7 @@ public static class RaftKvServices
     /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
     public static IServiceCollection AddRaftKv(this IServiceCollection services, ClerkOptions options)
     {
+        ArgumentNullException.ThrowIfNull(options);
         options.Validate();
         services.TryAddSingleton(provider => Connect(options, provider));
         services.TryAddSingleton<IClerk>(provider => provider.GetRequiredService<Clerk>());

@@ -51,10 +51,11 @@ internal sealed partial class StoreNode(
         // A class needs the memory for two states anyway, because it loads each of its snapshots as a test.
         var store = options.Server.KeyValue with { HoldsOneState = options.Server.KeyValue.Class is null };
         options = options with { Server = options.Server with { KeyValue = store } };
+        var plan = options.Plan;
         var ofServer = options.Server with { NodesReturn = shards > 0, KeepsIncarnation = true };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
-        if (options.Plan is { } plan)
+        if (plan is not null)
             server.Node.MayEnterLate = new LateFounder(server.Node, server.Replica, options.Server, plan).MayHear;
         server.Node.Health.Configured = options.Members;
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
@@ -62,7 +63,7 @@ internal sealed partial class StoreNode(
         options.Started?.Invoke(server);
         return new StoreNode(
             server, shards > 0 ? await StartShardsAsync(server, shards, options) : null, options.Server,
-            options.Plan is { } plan ? new(server.Node, server.Replica, options.Server, plan, log) : null);
+            plan is not null ? new(server.Node, server.Replica, options.Server, plan, log) : null);
     }
 
     /// <summary>Stops in order. Leaders hand over first.</summary>

@@ -21,7 +21,7 @@ internal static class StatusCommand
             foreach (var line in lines)
                 await parsed.InvocationConfiguration.Output.WriteLineAsync(line);
             if (report.AllRefuse)
-                throw new UsageException("Every server refused the client. Check --cluster-id.");
+                throw new UsageException("Every server refused the client. Check --cluster-id and the certificate.");
             if (report.Problem() is not { } problem)
                 return ExitCode.Good;
             await parsed.InvocationConfiguration.Error.WriteLineAsync(problem);
