@@ -57,7 +57,8 @@ public sealed class ClassicBugTests(SharedWorkers workers, ITestOutputHelper out
         var repaired = system with { Environment = Variables.With(Variables.None, "Fixed", "True") };
         // Only notes about the servers and their recovery follow, because no program uses what the simulator lacks.
         const string Notes = @"(\nNote: \S+ has (ended|logged).*)*"
-            + @"(\nNote: the wall clock .*)?\nNote: if the system needs longer to recover.*";
+            + @"(\nNote: the wall clock .*)?\nNote: if the system needs longer to recover.*"
+            + @"(\nNote: an overload .*)?";
         _search.Find(system, $"^{Property}: .*the condition is false: {values}.*{Notes}$", repaired);
         _search.Pass(repaired, few: 0);
     }

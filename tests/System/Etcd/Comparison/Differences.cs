@@ -53,7 +53,8 @@ internal static class Differences
         new("leases that expire at the same time", "take a revision each",
             "share one, so that even many of them expire on time"),
         new("errors of `Lock` and `Election`", "have the code `Unknown`. A refused campaign can leave its key",
-            "have the code that `KV` gives them, and leave no key")
+            "have the code that `KV` gives them, and a refusal leaves no key. A timeout while the call creates its key "
+            + "can leave that key, as in etcd")
         {
             Change = FailsCleanly,
         },
