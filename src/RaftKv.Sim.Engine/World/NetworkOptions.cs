@@ -26,4 +26,10 @@ public sealed record NetworkOptions
 
     /// <summary>Whether each end of a connection has a <see cref="TcpEnd"/>, in place of the silences above.</summary>
     internal bool IsLikeLinux { get; init; }
+
+    /// <summary>
+    /// Whether a sender gives its connection up if the reset for its data is lost, as TCP does. Otherwise only its next
+    /// data brings another reset, so it must not wait for room in its buffer.
+    /// </summary>
+    internal bool NoticesLostResets { get; init; }
 }

@@ -128,6 +128,10 @@ internal sealed partial class SimConnection
                 _bufferedBytes -= packet.BufferedBytes;
             }
         }
+        else if (packet.Kind == PacketKind.Reset && _fabric.Options.NoticesLostResets && _peer._bufferedBytes > 0)
+        {
+            _peer.AwaitSilence();
+        }
 
         _fabric.Return(packet);
     }

@@ -18,6 +18,9 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
     private long _bytes;
     private bool _hasBeenShort;
 
+    /// <summary>Occurs when the node has learnt its free space.</summary>
+    public event Action? Measured;
+
     /// <summary>The free space after the disk has grown; 0: the disk is endless.</summary>
     public long SpareBytes { get; set; }
 
@@ -30,7 +33,9 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
     public long MeasureFreeBytes()
     {
         NoteLimit();
-        return Math.Min(GrownBytes(), Volume.Faults.CapacityBytes) - Volume.UsedBytes;
+        var freeBytes = Math.Min(GrownBytes(), Volume.Faults.CapacityBytes) - Volume.UsedBytes;
+        Measured?.Invoke();
+        return freeBytes;
     }
 
     /// <summary>Records that the node may have met the limit of its disk.</summary>

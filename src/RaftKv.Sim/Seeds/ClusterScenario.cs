@@ -71,6 +71,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     {
         var seed = (SeedConfiguration)settings;
         var network = base.NetworkOf(settings) with { TearsMessages = seed.TearsMessages };
+        if (seed.Sizes.LeastRequestWindowBytes < Consensus.Sizes.Default.LeastRequestWindowBytes)
+            network = network with { NoticesLostResets = true };
         if (seed.ConnectsAtOnce)
             network = network with { Conditions = new LinkConditions() };
         if (seed.Bottleneck is not null)

@@ -256,21 +256,22 @@ internal sealed class PairFaults : InterruptingFaults
         var volume = target.Machine.Disk.Volume;
         var isLate = target.Wait != WaitKind.DiskReclaim && Swarm.Often(Choose, "fills later");
         if (isLate)
-            Cluster.Waits.WaitBegan += FillAtSnapshot;
+            target.Machine.Size.Measured += FillAtSnapshot;
         else
             Fill();
         target.Host.Post(() => _ = target.Server.Disk.ReclaimAsync());
         EvenLater(length, () =>
         {
-            Cluster.Waits.WaitBegan -= FillAtSnapshot;
+            target.Machine.Size.Measured -= FillAtSnapshot;
             volume.Faults.CapacityBytes = long.MaxValue;
         });
 
         void Fill() => volume.Faults.CapacityBytes = volume.UsedBytes;
 
-        void FillAtSnapshot(Machine machine, KvServer server, WaitKind wait)
+        // The node must have seen room for its snapshot, or it would not write at all.
+        void FillAtSnapshot()
         {
-            if (server == target.Server && wait == WaitKind.SnapshotSave && !IsStopped)
+            if (target.Server.Replica.Snapshots.IsSavingOptional && !IsStopped)
                 Fill();
         }
     }
