@@ -8,6 +8,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>The programs of <c>tests/Fixtures/Databases</c> use a real PostgreSQL server in lock-step.</summary>
+[Trait("Length", "long")]
 public sealed class PostgresTests
 {
     [PostgresFact]

@@ -6,6 +6,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>Services by name, with Redis and RaftKv. <c>tests/Fixtures/Databases</c> has the programs.</summary>
+[Trait("Length", "long")]
 public sealed class ServiceTests
 {
     private static readonly string _client = SampleRunTests.ProgramOf("tests/Fixtures/Databases");

@@ -6,6 +6,7 @@ using Xunit.Abstractions;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>A <see cref="BugSearch"/> finds each bug of <c>samples/Shop</c>.</summary>
+[Trait("Length", "long")]
 public sealed class ShopTests(SharedWorkers workers, ITestOutputHelper output) : IClassFixture<SharedWorkers>
 {
     private readonly BugSearch _search = new(workers, output);

@@ -7,6 +7,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Sim;
 
 /// <summary>The command steer varies the runs that reached rare situations or rare code.</summary>
+[Trait("Length", "long")]
 public sealed class SteeringTests
 {
     private const int Round = 4;
