@@ -116,6 +116,8 @@ internal sealed partial class SimConnection
             _owner.Loop, TraceKind.Lose, _outgoing.To, packet.Bytes.Length, $"to {RemoteAddress}, {packet}");
         if (packet.Sequence < _holeAt && Tcp?.Retransmits(packet) == true)
             return;
+        if (packet.Kind == PacketKind.Reset && _fabric.Options.NoticesLostResets && _peer._bufferedBytes > 0)
+            _peer.AwaitSilence();
         if (packet.Kind is PacketKind.Data or PacketKind.Finish)
         {
             if (IsOrdered || packet.Sequence == 0)
@@ -127,10 +129,6 @@ internal sealed partial class SimConnection
             {
                 _bufferedBytes -= packet.BufferedBytes;
             }
-        }
-        else if (packet.Kind == PacketKind.Reset && _fabric.Options.NoticesLostResets && _peer._bufferedBytes > 0)
-        {
-            _peer.AwaitSilence();
         }
 
         _fabric.Return(packet);
