@@ -7,6 +7,7 @@ namespace RaftKv.Scenarios.Node;
 
 /// <summary>The loads that are generated from the table of methods. The nightly workflow runs all of them.</summary>
 [Collection(nameof(EtcdProcesses))]
+[Trait("Length", "long")]
 public sealed class LoadTests
 {
     [Fact]

@@ -10,6 +10,7 @@ namespace RaftKv.Scenarios.Node;
 
 /// <summary>Real members with little memory.</summary>
 [Collection(nameof(EtcdProcesses))]
+[Trait("Length", "long")]
 public sealed class MemoryLimitProcessTests
 {
     [Fact]
