@@ -42,6 +42,7 @@ public sealed class RegressionSeedTests(ITestOutputHelper output)
         });
 
     [Fact]
+    [Trait("Length", "long")]
     public void The_snapshot_grows_after_the_faults_because_the_leader_commits_a_long_backlog() =>
         Reach(30113097, trace =>
         {
