@@ -1,6 +1,6 @@
 namespace RaftKv.Consensus;
 
-/// <summary>What a leader knows about a follower's signs of life. All times are in ticks.</summary>
+/// <summary>A follower's signs of life, as its leader sees them. All times are in ticks.</summary>
 /// <remarks>
 /// The rule: any message shows that a follower lives, but only timely progress keeps its leader in office. That is the
 /// response to a round, which counts from the round's start, or an advance of the data that the next round waits

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Classes;
 
-/// <summary>What the metrics tell an operator about a class.</summary>
+/// <summary>The figures of a class that an operator sees in the metrics.</summary>
 public sealed class ClassMetricsTests
 {
     private const string Prefix = "raftkv_class_";

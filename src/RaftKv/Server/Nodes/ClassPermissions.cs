@@ -4,7 +4,7 @@ using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
-/// <summary>What a client of a class may do. Each level includes those before it.</summary>
+/// <summary>The rights of a client of a class. Each level includes those before it.</summary>
 internal enum ClassPermission
 {
     Query,

@@ -49,7 +49,7 @@ public sealed record RaftNodeOptions
     /// </summary>
     internal bool KeepsIncarnation { get; init; }
 
-    /// <summary>What the clients of a class may do; <see langword="null"/>: everything.</summary>
+    /// <summary>The rights of a class's clients; <see langword="null"/> allows everything.</summary>
     internal ClassPermissions? Permissions { get; init; }
 
     /// <summary>The account of the node's memory; <see langword="null"/>: the memory has no limit.</summary>
