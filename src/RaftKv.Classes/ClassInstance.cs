@@ -174,8 +174,12 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         // The leader has converted all of them, so it has other code.
         if (lost is var (_, reason))
             throw new IOException($"{replicated.Name} cannot begin version {version.Number}: {reason}");
+        using var promotion = new EarlyPromotion(replicated.Heap);
         foreach (var (number, call) in converted)
+        {
             timers.Replace(number, call);
+            promotion.Step();
+        }
     }
 
     /// <summary>Runs due timers until one throws. The result is a hash of their numbers and results.</summary>

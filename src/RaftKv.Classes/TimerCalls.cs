@@ -68,6 +68,7 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
         ClassTimers timers, ClassRules newer, VersionChange change, out (long Number, string Reason)? lost)
     {
         using var context = new CallContext(newer.Number);
+        using var promotion = new EarlyPromotion(replicated.Heap);
         List<(long Number, KvRequest Call)> converted = [];
         lost = null;
         var methods = replicated.Methods.Where(one => newer.Has(one) && change.ChangesArguments(one))
@@ -76,6 +77,7 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
         {
             if (!methods.TryGetValue(timer.Call.Key, out var method))
                 continue;
+            promotion.Step();
             try
             {
                 converted.Add((timer.Number, method.Convert(timer.Call, newer)));

@@ -19,13 +19,9 @@ internal sealed class HeapGuard
     /// <summary>The allocations between two measurements.</summary>
     private const int StepBytes = 512 * 1024;
 
-    /// <summary>The allocations between two collections, see <see cref="PromotesEarly"/>.</summary>
-    private const int YoungBytes = 32 << 20;
-
     private readonly Heap _heap;
     private readonly Dictionary<string, long> _bytesByField = [];
     private long _measuredAt = GC.GetAllocatedBytesForCurrentThread();
-    private long _promotedAt = GC.GetAllocatedBytesForCurrentThread();
 
     private HeapGuard(Heap heap) => _heap = heap;
 
@@ -37,12 +33,6 @@ internal sealed class HeapGuard
 
     /// <summary>The approximate memory that the written values would take after loading.</summary>
     public long LoadedBytes { get; set; }
-
-    /// <summary>
-    /// Whether new objects go to the old generation in small portions. The collector would let hundreds of megabytes
-    /// pile up, and then stop all calls to move them.
-    /// </summary>
-    public bool PromotesEarly { get; set; }
 
     /// <param name="heap">The heap.</param>
     /// <param name="walk">The work.</param>
@@ -83,12 +73,6 @@ internal sealed class HeapGuard
         if (allocated - _measuredAt < StepBytes)
             return;
         _measuredAt = allocated;
-        if (PromotesEarly && allocated - _promotedAt >= YoungBytes)
-        {
-            _promotedAt = allocated;
-            GC.Collect(generation: 1);
-        }
-
         if (_heap.UsedBytes <= _heap.LimitBytes / 100 * CollectsFromPercent)
             return;
         _heap.Collect();
@@ -116,4 +100,6 @@ internal class Heap
     public virtual long UsedBytes => GC.GetTotalMemory(forceFullCollection: false);
 
     public virtual void Collect() => GC.Collect();
+
+    public virtual void CollectYoung() => GC.Collect(generation: 1);
 }

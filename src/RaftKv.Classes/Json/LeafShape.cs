@@ -36,20 +36,14 @@ internal class LeafShape(Type type) : Shape(type)
             throw new NotSupportedException("a local DateTime differs between servers; use UTC or a DateTimeOffset");
         if (value is string or char && !IsUnicode(value.ToString()!))
             JsonSerializer.Serialize(json, value.ToString()!.Select(unit => (int)unit), Options);
-        else if (value is string text)
-            json.WriteStringValue(text);
-        else if (value is int number)
-            json.WriteNumberValue(number);
-        else
+        else if (!CommonLeaves.TryWrite(json, value))
             JsonSerializer.Serialize(json, value, Type, Options);
     }
 
     public virtual object Read(ref Utf8JsonReader json, StoredFormat format)
     {
-        if (json.TokenType == JsonTokenType.String && Type == typeof(string))
-            return json.GetString()!;
-        if (json.TokenType == JsonTokenType.Number && Type == typeof(int))
-            return json.GetInt32();
+        if (CommonLeaves.TryRead(ref json, Type) is { } common)
+            return common;
         if (json.TokenType != JsonTokenType.StartArray || (Type != typeof(string) && Type != typeof(char)))
             return JsonSerializer.Deserialize(ref json, Type, Options)!;
         var text = string.Concat(JsonSerializer.Deserialize<ushort[]>(ref json, Options)!.Select(unit => (char)unit));
