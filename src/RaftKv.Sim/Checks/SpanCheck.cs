@@ -37,6 +37,10 @@ internal sealed class SpanCheck : IDisposable
         Tracing.Substitute = new SimulatedTracing(_source, IdOf);
     }
 
+    /// <summary>Begins a span of a client's own program, in which its next calls are made.</summary>
+    /// <returns>Null if the run has no traces.</returns>
+    public static Activity? BeginCaller() => Tracing.Substitute?.Source.StartActivity("caller");
+
     public void Dispose()
     {
         Tracing.Substitute = null;

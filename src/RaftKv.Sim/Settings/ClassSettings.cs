@@ -19,6 +19,9 @@ internal sealed record ClassSettings
     /// <summary>The length of a snapshot at which the state fills the memory; 0: there is no limit.</summary>
     public int RoomBytes { get; init; }
 
+    /// <summary>The temporary objects of each command, in the unit of <see cref="RoomBytes"/>.</summary>
+    public int GarbageBytes { get; init; }
+
     /// <summary>The most bytes of history that each server keeps; 0: none.</summary>
     public int HistoryBytes { get; init; }
 
@@ -58,6 +61,7 @@ internal sealed record ClassSettings
             FirstRelease = Pick(choose, "release", 0, 0, 1, 1, 1, 2),
             DeployEvery = deploys ? timePerNode / 5 : default,
             RoomBytes = Pick(choose, "room", 0, 0, 300, 800),
+            GarbageBytes = 100,
             HistoryBytes = Pick(choose, "history", 0, 30_000, 1_000_000),
             WaitsInCrowds = true,
             AsksFollowers = true,

@@ -6,10 +6,10 @@ namespace RaftKv.Sim.Checks;
 /// <summary>One release of the class that the servers of a seed host. All its calls pass the checks.</summary>
 /// <param name="release">The code.</param>
 /// <param name="checks">The checks, which all servers share.</param>
-/// <param name="heapBytesPerByte">The memory for each byte of a snapshot. Real allocations are not repeatable.</param>
+/// <param name="heaps">The memory of the servers.</param>
 /// <param name="pauses">Learns of the work for versions.</param>
 internal sealed class CheckedClass(
-    ReplicatedClass release, CallChecks checks, long heapBytesPerByte, VersionPauses pauses) : IHostedClass
+    ReplicatedClass release, CallChecks checks, ClassHeaps heaps, VersionPauses pauses) : IHostedClass
 {
     public ReplicatedClass Release => release;
 
@@ -30,18 +30,18 @@ internal sealed class CheckedClass(
 
     public IHostedInstance Create(HostedVersion version)
     {
-        var created = new CheckedInstance(release.Create(version), checks, heapBytesPerByte, pauses);
+        var created = new CheckedInstance(release.Create(version), checks, heaps, pauses);
         checks.Created(created.State);
         return created;
     }
 
     public IHostedInstance Load(ReadOnlyMemory<byte> state, HostedVersion version) =>
-        new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heapBytesPerByte, pauses);
+        new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heaps, pauses);
 
     public void Check(StateSnapshot snapshot, HostedVersion version) => release.Check(snapshot, version);
 
     private sealed class CheckedInstance(
-        ClassInstance instance, CallChecks checks, long heapBytesPerByte, VersionPauses pauses) : IHostedInstance
+        ClassInstance instance, CallChecks checks, ClassHeaps heaps, VersionPauses pauses) : IHostedInstance
     {
         // The time of the last command.
         private long _timeMs;
@@ -68,14 +68,14 @@ internal sealed class CheckedClass(
                 _timeMs = input.TimeMs;
             }
 
-            var addedBytes = Math.Max(0, State.Snapshot.Length - before.Snapshot.Length);
-            return outcome with { GrowthBytes = addedBytes * (heapBytesPerByte + 1) };
+            var growthBytes = request.IsReadOnly ? 0 : heaps.Allocate(before, State, input.IsReplay);
+            return outcome with { GrowthBytes = growthBytes };
         }
 
         public byte[] Save() => State.Snapshot;
 
         public StateSurvey Survey(HostedVersion? blocked) =>
-            instance.Survey(blocked) with { HeapBytes = State.Snapshot.Length * heapBytesPerByte };
+            instance.Survey(blocked) with { HeapBytes = heaps.BytesOf(State) };
 
         public bool ReloadsFor(HostedVersion version) => instance.ReloadsFor(version);
 
@@ -86,7 +86,7 @@ internal sealed class CheckedClass(
                 pauses.Note(new VersionWork(version, IsCheck: false));
             var upgraded = instance.Upgrade(version, convertsTimers, reloaded);
             checks.ReportTimers(TimerCheck.ProblemOfUpgrade(timers, upgraded));
-            return new CheckedInstance(upgraded, checks, heapBytesPerByte, pauses) { _timeMs = _timeMs };
+            return new CheckedInstance(upgraded, checks, heaps, pauses) { _timeMs = _timeMs };
         }
 
         public string? FindObstacle(HostedVersion version)

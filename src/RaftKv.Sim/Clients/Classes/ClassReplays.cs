@@ -62,6 +62,9 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
             World.Fail(Property, $"on {machine.Address}, {problem}");
     }
 
+    private static bool IsShownAsJson(KvRequest call, HostedVersion version) =>
+        !new StoredCalls(version).Describe(call).Contains("0x", StringComparison.Ordinal);
+
     private bool Fails() => _failures.Choose("history fails", OperationsPerFailure) == 1;
 
     private SimHistoryFolder FolderOf(Machine machine)
@@ -103,8 +106,14 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
         if (reached.DifferenceFrom(CheckedClass.StateOf(server.StateMachine)) is { } difference)
             return $"the replay and the server differ in {difference}";
         List<(LogIndex, long)> listed = [];
-        await foreach (var step in new ClassLog(files, new OpaqueClass(), warn: _ => { }).ReadAsync(first))
+        var opaque = new ClassLog(files, new OpaqueClass(), warn: _ => { });
+        await foreach (var step in opaque.ReadAsync(first))
+        {
             listed.Add((step.Index, step.Number));
+            if (step.Call is { } call && step.Number == first && !IsShownAsJson(call, opaque.State.Version))
+                return $"a tool without the class cannot show the arguments of command {first}";
+        }
+
         return listed.SequenceEqual(replayed) ? null : "a tool without the class lists other commands";
     }
 }

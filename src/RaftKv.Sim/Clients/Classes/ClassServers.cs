@@ -29,6 +29,7 @@ internal sealed class ClassServers : RepeatingFaults
     private readonly IDecisions _delays;
     private readonly IDecisions _shadows;
     private readonly ClassReplays _replays;
+    private readonly ClassHeaps _heaps;
     private int _deployed;
     private bool _isNextJobSlow;
     private bool _deploysAtEnd;
@@ -45,9 +46,10 @@ internal sealed class ClassServers : RepeatingFaults
         _shadows = run.World.Decisions.Stream(Lanes.Cluster.Shadows);
         var checks = new CallChecks(run, tested);
         var heapBytesPerByte = RoomBytes == 0 ? 0 : new MemoryPolicy(MemoryLimitBytes).SmallStoreBytes / RoomBytes;
+        _heaps = new ClassHeaps(run.World.Scheduler, heapBytesPerByte, GarbageBytes * heapBytesPerByte);
         Pauses = new VersionPauses(run.World, cluster.Situations);
         var codes = tested.Older.Append(tested.Class);
-        _releases = [.. codes.Select(code => new CheckedClass(code, checks, heapBytesPerByte, Pauses))];
+        _releases = [.. codes.Select(code => new CheckedClass(code, checks, _heaps, Pauses))];
         _deployed = Math.Clamp(configuration.Class?.FirstRelease ?? 0, 0, _releases.Length - 1);
         cluster.Configure = WithClass;
     }
@@ -59,6 +61,8 @@ internal sealed class ClassServers : RepeatingFaults
 
     /// <summary>The latest deployed code.</summary>
     public ReplicatedClass Code => _releases[_deployed].Release;
+
+    private int GarbageBytes => _configuration.Class?.GarbageBytes ?? 0;
 
     private List<Machine> Running => [.. _cluster.Machines.Where(one => one is { Server: not null, IsExiting: false })];
 
@@ -143,6 +147,7 @@ internal sealed class ClassServers : RepeatingFaults
             ClassServing = new()
             {
                 RunOnWorker = RunAsideAsync,
+                Heap = GarbageBytes > 0 ? _heaps : null,
                 KeepsShadow = _shadows.Choose("shadow", 2) == 1,
                 CompareEvery = _configuration.ElectionTimeout * 2,
             },

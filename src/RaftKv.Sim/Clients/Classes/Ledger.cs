@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Classes;
 using RaftKv.Sim.Checks;
@@ -137,10 +138,11 @@ internal class Ledger
     [ClassVersion(1)]
     private sealed class First : Ledger;
 
-    /// <summary>Has a new field, a new command, and a new rule for an old command.</summary>
+    /// <summary>Has new fields, a new command, and a new rule for an old command.</summary>
     private abstract class WithFees : Ledger
     {
         private long _fees = 100;
+        private ImmutableList<decimal> _rates = [];
 
         public override long Book(int account, int amount, string? note = null)
         {
@@ -151,7 +153,11 @@ internal class Ledger
             return Replicated.Version >= 2 ? number + _fees : number;
         }
 
-        public long Waive() => --_fees;
+        public long Waive()
+        {
+            _rates = [.. _rates.TakeLast(1), _fees / 100m];
+            return --_fees;
+        }
     }
 
     [ClassVersion(2)]

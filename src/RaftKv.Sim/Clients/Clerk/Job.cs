@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
@@ -88,9 +89,11 @@ internal sealed record Job(
         const string Property = "a method does what it says";
         Connection.Calls.Last = null;
         var calledAt = Client.Platform.Time.GetTimestamp();
+        var caller = Activity.Current;
         var pending = method();
         if (Connection.Calls.Last is not { } call)
             return await pending;
+        RequireInTrace(call, caller);
         if (!ReferenceEquals(call.Request, request) && call.Text != CallText.Of(request))
             Require(false, Property, $"{call} is sent for {CallText.Short(CallText.Of(request))}");
         try
@@ -119,6 +122,14 @@ internal sealed record Job(
         {
             RequireInTime(call, Client.Platform.Time.GetElapsedTime(calledAt));
         }
+    }
+
+    private void RequireInTrace(Call call, Activity? caller)
+    {
+        if (Activity.Current != caller)
+            Require(false, SpanCheck.Property, $"{call} replaces the current span of its caller");
+        if (call.Operation.Trace is { } span && span.Parent != caller)
+            Require(false, SpanCheck.Property, $"{call} is outside the trace of its caller");
     }
 
     /// <summary>A call ends within its time-out, plus the time for which a server may hold a watch.</summary>

@@ -40,6 +40,8 @@ internal sealed class LeaseOperations
         // The Clerk counts four fifths of the time, so a server's clock may be a quarter too fast.
         var hasExpired = lease is { HasExpired: true, IsAttacked: false } && oracle.FastestPercent <= 120;
         job.Require(!hasExpired || !held.IsAlive, "a held lease lives", "claims it, but it has expired");
+        var isLost = held.Lost.IsCancellationRequested;
+        job.Require(!isLost || !held.IsAlive, "a held lease lives", "claims it, but has reported its loss");
     }
 
     public Task KeepAsync(Job job) => KeepAsync(job, job.Draw.Lease(_granted.Contains));

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -244,6 +245,7 @@ internal sealed class StoreClient : RepeatingFaults
         var (job, verb) = (new Job(this, _connections[^1], draw, cancellation), "done ");
         job.Incident = incident;
         _jobs.Add(job);
+        using var caller = BeginSpan(job);
         try
         {
             World.Trace.Incident = incident;
@@ -272,6 +274,18 @@ internal sealed class StoreClient : RepeatingFaults
             World.Fail("an observer learns of each end", $"{open} has ended, but the Clerk's observer was not told");
         if (job.Title is not null)
             World.Scheduler.Record(World.Scheduler.Current, TraceKind.Client, 0, 1, $"{verb} {job.Title}{job.Outcome}");
+    }
+
+    /// <summary>Every other span ends early, because work may outlive the request that has begun it.</summary>
+    private static Activity? BeginSpan(Job job)
+    {
+        if (job is not { Incident: { } incident, Connection.Options.TraceEvery: 1 })
+            return null;
+        var span = SpanCheck.BeginCaller();
+        // In a context of its own, so that the span stays the current one here.
+        if (span is not null && incident.Number % 2 == 0)
+            ExecutionContext.Run(ExecutionContext.Capture()!, _ => span.Stop(), null);
+        return span;
     }
 
     /// <summary>A Clerk with its options and its observer.</summary>

@@ -23,7 +23,7 @@ internal static class UpdateOperations
         job.MayBeRejected = true;
         try
         {
-            var returned = await job.Clerk.UpdateAsync(key, Change, job.Token);
+            var returned = await CallAsync(job, key, Change);
             job.Require(Same(returned, value), Property, "returns another value than it has written");
         }
         catch (ClerkException failure) when (failure is not ClerkOutcomeUnknownException)
@@ -48,12 +48,33 @@ internal static class UpdateOperations
         List<KvEvent> Writes() => oracle.Changes(KvScan.Of(key), began + 1).Select(change => change.Event)
             .Where(change => Same(change.Item.Value, value)).ToList();
 
-        ReadOnlyMemory<byte>? Change(ReadOnlyMemory<byte>? present)
+        ReadOnlyMemory<byte> Change(ReadOnlyMemory<byte>? present)
         {
             job.Require(!Same(present, value), Property, "retries although it has written its value");
             seen = present;
             return value;
         }
+    }
+
+    /// <summary>The forms for memory, arrays and text take turns.</summary>
+    private static async Task<ReadOnlyMemory<byte>?> CallAsync(
+        Job job, KvKey key, Func<ReadOnlyMemory<byte>?, ReadOnlyMemory<byte>> change)
+    {
+        return (job.Incident?.Number % 3) switch
+        {
+            1 => await job.Clerk.UpdateAsync(key, present => change(present).ToArray(), job.Token),
+            2 => BytesOf(await job.Clerk.UpdateStringAsync(key, ChangeText, job.Token)),
+            _ => await job.Clerk.UpdateAsync(key, present => change(present), job.Token),
+        };
+
+        string ChangeText(string? present) => Encoding.UTF8.GetString(change(BytesOf(present)).Span);
+    }
+
+    private static ReadOnlyMemory<byte>? BytesOf(string? text)
+    {
+        if (text is null)
+            return null;
+        return Encoding.UTF8.GetBytes(text);
     }
 
     private static bool Same(ReadOnlyMemory<byte>? one, ReadOnlyMemory<byte>? other) =>
