@@ -60,6 +60,9 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     /// <summary>The protocol version of the last connection; 0 if there was none.</summary>
     public int Version => _dialer.Version;
 
+    /// <summary>Connects without a message.</summary>
+    public void Connect() => _dialer.DialNow();
+
     /// <summary>Cuts the pause after a failure short, because a message from the peer has arrived.</summary>
     public void Heard()
     {

@@ -27,4 +27,22 @@ public sealed class RestartedPeerTests
             Assert.Equal(stays, !connections.Exists(connection => connection.IsClosed));
             Assert.Null(lab.Leader.Node.Links.WhyUnreachable(process.Node));
         });
+
+    [Fact]
+    public void A_learner_dials_in_after_a_restart_although_nobody_has_sent_it_a_message() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 3);
+        await cluster.StartAsync();
+        var learner = cluster.Follower.Replica.Raft.Id;
+        await cluster.Leader.Replica.ChangeMembershipAsync([new(MemberChangeKind.Demote, learner)]);
+        await cluster.SettleAsync();
+        await cluster.StopAsync(learner.Value);
+        var follower = cluster.Follower.Replica.Raft.Id;
+
+        await cluster.StartAsync(learner.Value);
+        await rig.SleepAsync(Rig.Moment);
+
+        var restarted = cluster.Servers.Single(server => server.Replica.Raft.Id == learner);
+        Assert.Null(restarted.Node.Links.WhyUnreachable(follower));
+    });
 }

@@ -69,6 +69,19 @@ internal sealed class PeerLinks(
         _links.Find(link => link.Server == peer.From && link.Address == peer.Address).Link
             ?.PeerDialledIn(peer.StartedAt);
 
+    /// <summary>
+    /// Tells the voters that a learner has restarted, so that they drop their dead connections to it. A voter dials in
+    /// when it asks for votes, but a learner only answers.
+    /// </summary>
+    public void DialVotersIfLearner(Raft raft)
+    {
+        var configuration = raft.Configuration;
+        if (raft.IsBlank || configuration.Find(raft.Id) is null || configuration.IsVoter(raft.Id))
+            return;
+        foreach (var voter in configuration.Members.Where(member => configuration.IsVoter(member.Id)))
+            LinkTo(nodeOf(voter.Id), voter.Address, configuration).Connect();
+    }
+
     /// <summary>Counts a message from a node.</summary>
     public void CountReceived(Wire.Hello sender, int bytes)
     {

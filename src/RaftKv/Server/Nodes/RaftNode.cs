@@ -254,6 +254,7 @@ public sealed class RaftNode : IDisposable
 
         if (!replica.Raft.IsBlank)
             ((IReplica)replica).Gone(NodeId.None);
+        Links.DialVotersIfLearner(replica.Raft);
         if (_groups.Count > 1 && _options.SpreadLeaders)
             _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf);
         return replica;
