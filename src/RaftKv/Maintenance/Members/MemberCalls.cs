@@ -7,7 +7,8 @@ namespace RaftKv.Maintenance;
 /// <summary>The calls of a member to the others, as their client. Each gives up after a few elections.</summary>
 /// <remarks>
 /// A connection may take longer than that to open, as behind a slow name server. So the Clerk of a call that has timed
-/// out is kept, and goes on connecting. The next call to the same servers uses it.
+/// out is kept, and goes on connecting. The next call to the same servers uses it. It stays while its calls succeed,
+/// because otherwise two slow servers could answer in turns, and never in the same round.
 /// </remarks>
 /// <param name="platform">The member's platform.</param>
 /// <param name="options">The member's options.</param>
@@ -29,12 +30,16 @@ internal sealed class MemberCalls(NodePlatform platform, KvServerOptions options
         IReadOnlyList<string> addresses, ulong founding, ulong incarnation, Func<Clerk, ValueTask<T>> call)
     {
         var target = new Target(string.Join(' ', addresses), founding, incarnation);
-        var clerk = TakeKept(target) ?? CreateClerk(addresses, founding, incarnation);
+        var kept = TakeKept(target);
+        var clerk = kept ?? CreateClerk(addresses, founding, incarnation);
         var began = platform.Time.GetTimestamp();
         Clerk? unneeded = clerk;
         try
         {
-            return await call(clerk);
+            var result = await call(clerk);
+            if (kept is not null)
+                unneeded = Keep(target, kept);
+            return result;
         }
         catch (ClerkException) when (platform.Time.GetElapsedTime(began) > Timeout / 2)
         {
