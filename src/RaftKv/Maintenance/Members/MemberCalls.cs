@@ -16,6 +16,12 @@ internal sealed class MemberCalls(NodePlatform platform, KvServerOptions options
 {
     private const int MostKept = 32;
 
+    /// <summary>
+    /// The pause of a connection after a failure. It ends before a caller's next round. A call during it would fail at
+    /// once, and so end a Clerk that is still connecting.
+    /// </summary>
+    private static readonly TimeSpan _backoff = TimeSpan.FromMilliseconds(20);
+
     // The oldest one comes first.
     private readonly List<(Target Target, Clerk Clerk)> _kept = [];
 
@@ -115,6 +121,7 @@ internal sealed class MemberCalls(NodePlatform platform, KvServerOptions options
             Incarnation = () => incarnation,
             OperationTimeout = Timeout,
             MaxBackoff = TimeSpan.FromMilliseconds(100),
+            Rpc = new() { MinBackoff = _backoff, MaxBackoff = _backoff },
         }.ForOneCall(Timeout));
 
     private readonly record struct Target(string Addresses, ulong Founding, ulong Incarnation);
