@@ -7,7 +7,6 @@ namespace RaftKv.Scenarios.Node;
 
 /// <summary>The loads that are generated from the table of methods. The nightly workflow runs all of them.</summary>
 [Collection(nameof(EtcdProcesses))]
-[Trait("Length", "long")]
 public sealed class LoadTests
 {
     [Fact]
@@ -64,6 +63,7 @@ public sealed class LoadTests
     }
 
     [Fact]
+    [Trait("Length", "long")]
     public async Task Members_withstand_unread_answers_in_each_protocol_and_a_draw_of_the_other_loads()
     {
         using var output = new StringWriter();

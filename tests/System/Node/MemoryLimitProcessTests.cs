@@ -10,10 +10,10 @@ namespace RaftKv.Scenarios.Node;
 
 /// <summary>Real members with little memory.</summary>
 [Collection(nameof(EtcdProcesses))]
-[Trait("Length", "long")]
 public sealed class MemoryLimitProcessTests
 {
     [Fact]
+    [Trait("Length", "long")]
     public async Task Nothing_keeps_growing_in_a_short_soak()
     {
         using var output = new StringWriter();

@@ -8,7 +8,6 @@ namespace RaftKv.Scenarios.Programs;
 
 /// <summary>A <see cref="BugSearch"/> finds each classic bug. <see cref="ShopTests"/> has three more.</summary>
 [Collection(nameof(SmallSystemsGroup))]
-[Trait("Length", "long")]
 public sealed class ClassicBugTests(SharedWorkers workers, ITestOutputHelper output)
 {
     private const string Property = "the bug does not show";

@@ -8,7 +8,6 @@ using Xunit;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>The programs of <c>tests/Fixtures/Databases</c> use a real PostgreSQL server in lock-step.</summary>
-[Trait("Length", "long")]
 public sealed class PostgresTests
 {
     [PostgresFact]
@@ -20,6 +19,7 @@ public sealed class PostgresTests
     }
 
     [PostgresFact]
+    [Trait("Length", "long")]
     public void Transactions_survive_faults_and_some_commits_lose_their_answer()
     {
         var results = RunTwice("transfers", FaultKinds.All, seeds: 5);

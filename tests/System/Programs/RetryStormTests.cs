@@ -7,7 +7,6 @@ using Xunit.Abstractions;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>A <see cref="BugSearch"/> finds the storm of <c>samples/RetryStorm</c>.</summary>
-[Trait("Length", "long")]
 public sealed class RetryStormTests(SharedWorkers workers, ITestOutputHelper output) : IClassFixture<SharedWorkers>
 {
     [ProgramFact]

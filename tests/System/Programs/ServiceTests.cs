@@ -6,7 +6,6 @@ using Xunit;
 namespace RaftKv.Scenarios.Programs;
 
 /// <summary>Services by name, with Redis and RaftKv. <c>tests/Fixtures/Databases</c> has the programs.</summary>
-[Trait("Length", "long")]
 public sealed class ServiceTests
 {
     private static readonly string _client = SampleRunTests.ProgramOf("tests/Fixtures/Databases");
@@ -49,6 +48,7 @@ public sealed class ServiceTests
         StringComparison.Ordinal);
 
     [ProgramFact]
+    [Trait("Length", "long")]
     public void RaftKv_applies_each_write_once_under_faults() => Assert.Null(Record.Exception(
         () => ProgramTest.Of(SimService.RaftKv("keys")).Client(_client, "raftkv").Run(firstSeed: 1, lastSeed: 2)));
 }

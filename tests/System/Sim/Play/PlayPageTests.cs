@@ -9,7 +9,6 @@ using Xunit;
 namespace RaftKv.Scenarios.Sim;
 
 /// <summary>The page of <c>play</c>, in a real browser.</summary>
-[Trait("Length", "long")]
 public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Browser>, IDisposable
 {
     private readonly List<string> _problems = [];
