@@ -25,11 +25,14 @@ internal sealed class HistoryCheck(long maxBytes, Func<bool> isDiskLimited, Acti
     /// <summary>Notes the commands that a server runs itself. It lacks those that it gets with a snapshot.</summary>
     /// <param name="store">The store of a server that has just started.</param>
     /// <param name="snapshot">The snapshot with which it has started.</param>
-    public void Observe(KvStateMachine store, LogIndex snapshot)
+    /// <param name="lastIndex">The end of the log with which it has started.</param>
+    public void Observe(KvStateMachine store, LogIndex snapshot, LogIndex lastIndex)
     {
         // A repair deletes the damaged log, and leaves the snapshot of another member.
         if (snapshot > _lastApplied)
             _commands.Clear();
+        // A follower applies committed entries before its own flush, so its exit may have lost them.
+        _lastApplied = LogIndex.Min(_lastApplied, lastIndex);
         store.Applied += (index, _, _) =>
         {
             _lastApplied = LogIndex.Max(_lastApplied, index);

@@ -13,8 +13,8 @@ internal sealed class VersionPauses(SimWorld world, Situations situations)
 {
     public const string Property = "a version begins after one check";
 
-    // By the address of the server.
-    private readonly Dictionary<string, Check> _lastChecks = [];
+    // By process, because the terms at one address repeat after a restore.
+    private readonly Dictionary<KvServer, Check> _lastChecks = [];
 
     // The work of the job that runs.
     private VersionWork? _work;
@@ -36,7 +36,7 @@ internal sealed class VersionPauses(SimWorld world, Situations situations)
         var replica = server.Replica;
         var time = server.Node.Time;
         var term = replica.Raft.Term;
-        var earlier = _lastChecks.GetValueOrDefault(address);
+        var earlier = _lastChecks.GetValueOrDefault(server);
         if (earlier?.Term != term || earlier.Work.Version != work.Version || replica.Raft.Role != Role.Leader)
             earlier = null;
         if (work.IsCheck && earlier is not null)
@@ -48,7 +48,7 @@ internal sealed class VersionPauses(SimWorld world, Situations situations)
         if (replica.Raft.Role == Role.Leader && work.IsCheck && replica.Applied < replica.Raft.CommitIndex)
             situations.Reach(Situation.EntryWaitsForLongCheck);
         if (work.IsCheck)
-            _lastChecks[address] = new Check(work, term, time.GetTimestamp());
+            _lastChecks[server] = new Check(work, term, time.GetTimestamp());
         // A later leader that is the last to reload does well to hand over.
         if ((work.IsCheck || earlier is not null) && replica.Notices.SlowHandOvers > handOvers)
             world.Fail(Property, $"{address} has handed over during its work for version {work.Version.Number}");

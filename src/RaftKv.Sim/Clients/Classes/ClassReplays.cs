@@ -44,7 +44,10 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
         if (MaxBytes == 0)
             return;
         cluster.ServerStarted += (host, server, _, _) =>
-            FolderOf(cluster.Machines[host]).Check!.Observe(server.StateMachine, server.Replica.Raft.Snapshot.Index);
+        {
+            var raft = server.Replica.Raft;
+            FolderOf(cluster.Machines[host]).Check!.Observe(server.StateMachine, raft.Snapshot.Index, raft.LastIndex);
+        };
     }
 
     protected override void Strike()
