@@ -220,6 +220,24 @@ public sealed class ValueMemoryTests
         Assert.Equal(0, _files[0].Reads);
     }
 
+    [Fact]
+    public void A_trial_snapshot_that_meets_a_full_disk_leaves_nothing_behind()
+    {
+        for (var key = 0; key < 100; key++)
+            Put(key, 500);
+        for (var key = 0; key < 100; key++)
+            Put(key, 5_000);
+        var before = (_memory.Bytes, _state.History.Kept);
+        _files[0].IsFull = true;
+
+        Assert.Throws<IOException>(() => KvSnapshotCut.ForTrial(_state));
+
+        Assert.Equal(before, (_memory.Bytes, _state.History.Kept));
+        _files[0].IsFull = false;
+        Put(0, 10);
+        KvSnapshotCut.ForTrial(_state).Dispose();
+    }
+
     private static byte[] Value(int key, int length) => [.. Enumerable.Repeat((byte)key, length)];
 
     private KvEntry Entry(int key) => _state.Store.Find($"{key:d3}")!;
@@ -240,6 +258,8 @@ public sealed class ValueMemoryTests
 
         public bool FlipsBits { get; set; }
 
+        public bool IsFull { get; set; }
+
         public bool IsClosed { get; private set; }
 
         public void Read(long offset, Span<byte> destination)
@@ -254,6 +274,8 @@ public sealed class ValueMemoryTests
         public void Write(long offset, ReadOnlySpan<byte> data)
         {
             Assert.False(IsClosed);
+            if (IsFull)
+                throw new IOException("No space left on device.");
             if (offset + data.Length > _content.Length)
                 Array.Resize(ref _content, (int)offset + data.Length);
             data.CopyTo(_content.AsSpan((int)offset));

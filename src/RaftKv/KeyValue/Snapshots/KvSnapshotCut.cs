@@ -65,6 +65,21 @@ internal sealed class KvSnapshotCut : ISnapshotCut
 
     private int BlockBytes => _state.Sizes.SnapshotBlockBytes;
 
+    /// <summary>Begins a cut that only measures a full snapshot.</summary>
+    /// <exception cref="IOException">The scratch file has failed. The state can go on.</exception>
+    public static KvSnapshotCut ForTrial(KvState state)
+    {
+        try
+        {
+            return new KvSnapshotCut(state, isChanges: false, isTrial: true);
+        }
+        catch (IOException)
+        {
+            state.EndCut();
+            throw;
+        }
+    }
+
     /// <summary>Waits until another thread has saved the class.</summary>
     /// <returns>Whether the cut can be written. If not, the log must stay.</returns>
     public async ValueTask<bool> WaitAsync() => _class is null || await _class is not null;

@@ -27,10 +27,19 @@ internal sealed class MovableBytes
     {
         _space = space;
         _length = length;
-        if (evictsOthers || space.Memory.HasSpaceFor(bytes.Length))
-            Enter(bytes);
-        else
-            WriteFile(bytes);
+        try
+        {
+            if (evictsOthers || space.Memory.HasSpaceFor(bytes.Length))
+                Enter(bytes);
+            else
+                WriteFile(bytes);
+        }
+        catch (IOException)
+        {
+            // Nobody gets this object, and the node survives a full disk during an optional snapshot.
+            Drop();
+            throw;
+        }
     }
 
     public int Length => _length;

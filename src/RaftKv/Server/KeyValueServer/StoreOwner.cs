@@ -34,7 +34,7 @@ internal sealed class StoreOwner(
 
     public void DropState() => machine.Drop();
 
-    public ISnapshotCut CutForTrial() => new KvSnapshotCut(machine.State, isChanges: false, isTrial: true);
+    public ISnapshotCut CutForTrial() => KvSnapshotCut.ForTrial(machine.State);
 
     public ValueTask<bool> WaitUntilWritableAsync(ISnapshotCut cut) => ((KvSnapshotCut)cut).WaitAsync();
 

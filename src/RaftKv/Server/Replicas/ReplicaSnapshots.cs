@@ -218,11 +218,13 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// </summary>
     private async Task RequireRoomAsync()
     {
-        if (!machine.CanCutChanges || replica.Owner.CutForTrial() is not { } state)
+        if (!machine.CanCutChanges)
             return;
         IsSaving = IsSavingOptional = true;
         try
         {
+            if (replica.Owner.CutForTrial() is not { } state)
+                return;
             using var cut = new ReplicaCut(raft.ConfigurationAt(replica.Applied), state);
             var piece = new ArrayBufferWriter<byte>();
             var bytes = 0L;
