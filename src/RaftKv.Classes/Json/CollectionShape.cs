@@ -58,6 +58,7 @@ internal class CollectionShape : Shape
 
     private readonly MethodInfo? _add;
     private readonly PropertyInfo? _comparer;
+    private readonly PropertyInfo? _heapItems;
     private readonly object? _defaultComparer;
     private readonly Type _declared;
 
@@ -71,6 +72,7 @@ internal class CollectionShape : Shape
         if (!type.IsArray && !isImmutable)
             _add = type.GetMethod(_addMethods[type.GetGenericTypeDefinition()], ItemTypes);
         _comparer = type.GetProperty(isImmutable ? "KeyComparer" : "Comparer");
+        _heapItems = type.GetProperty(nameof(PriorityQueue<,>.UnorderedItems));
         _defaultComparer =
             _comparer?.GetValue(isImmutable ? ImmutableShape.EmptyOf(type) : Activator.CreateInstance(type));
         Kind = type.IsArray ? nameof(Array) : type.Name.Split('`')[0];
@@ -133,10 +135,10 @@ internal class CollectionShape : Shape
     /// <summary>The items in the order for <see cref="Add"/>. Only those of a dictionary have values.</summary>
     public IEnumerable<DictionaryEntry> ItemsOf(object collection)
     {
-        if (Kind == nameof(PriorityQueue<,>))
+        if (_heapItems is not null)
         {
             // In the order of the heap, no item moves when it is added. So equal priorities keep their turn.
-            foreach (ITuple item in (IEnumerable)Type.GetProperty("UnorderedItems")!.GetValue(collection)!)
+            foreach (ITuple item in (IEnumerable)_heapItems.GetValue(collection)!)
                 yield return new DictionaryEntry(item[0]!, item[1]);
             yield break;
         }

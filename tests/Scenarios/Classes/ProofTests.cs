@@ -59,6 +59,22 @@ public sealed class ProofTests
     public void A_field_that_a_serializer_forgets_is_named() =>
         Finds<PublicOnly>(ClassMistakes.ForgottenField, "the field _sum");
 
+    [Theory]
+    [InlineData(typeof(PublicOnly), "_sum")]
+    [InlineData(typeof(OnlyCaches), "_last")]
+    public void Equal_snapshots_hide_no_field_that_they_lack(Type type, string field)
+    {
+        var code = ReplicatedClass.ForServer(type);
+        var instance = code.Create(code.Newest);
+        var before = new InstanceState(instance);
+        ((Subject)instance.Value).Add(1);
+
+        var after = new InstanceState(instance, expected: before);
+
+        Assert.Equal(before.Snapshot, after.Snapshot);
+        Assert.Equal(field, Assert.Single(after.FieldsUnlike(before)).Name);
+    }
+
     [Fact]
     public void A_query_that_writes_is_named() =>
         Finds<CountsReads>(ClassMistakes.WritingQuery, "the query Read() changes the field _reads");
@@ -124,6 +140,16 @@ public sealed class ProofTests
 
         [Query]
         public virtual int Read() => 0;
+    }
+
+    private sealed class OnlyCaches : Subject
+    {
+        [NonSerialized]
+        private int _last;
+
+        public override int Add(int number) => _last = number;
+
+        public override int Read() => _last;
     }
 
     private sealed class Cached : Subject

@@ -42,10 +42,11 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
         var culture = Server[^1];
         return Storing(Step, () =>
         {
-            var own = ObservedCall.Run(instance, call, input, culture);
+            var expected = isFirst ? null : other.Call.State;
+            var own = ObservedCall.Run(instance, call, input, culture, call.IsReadOnly ? before : expected);
             for (var copies = isFirst ? _mistakes.CopiesFor(call) : 0; copies > 0; copies--)
             {
-                other = (Copy, ObservedCall.Run(before.Load(), call, input, culture + 1));
+                other = (Copy, ObservedCall.Run(before.Load(), call, input, culture + 1, own.State));
                 if (own.DifferenceFrom(other.Call, call) is not null)
                     break;
             }

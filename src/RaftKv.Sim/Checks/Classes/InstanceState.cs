@@ -15,16 +15,27 @@ internal sealed class InstanceState
     private readonly (FieldInfo Field, object[] Keys)[] _tables;
     private readonly string _timers;
 
-    public InstanceState(ClassInstance instance)
+    /// <param name="instance">The instance.</param>
+    /// <param name="expected">A state that is probably equal. If it is, its texts need not be written again.</param>
+    public InstanceState(ClassInstance instance, InstanceState? expected = null)
     {
         Snapshot = instance.Save();
         _timers = $"[{instance.Timers}]";
         Class = instance.Class;
         Version = instance.Rules.Version;
         var format = instance.Rules.State.Format!;
-        var fields = ObjectShape.FieldsOf(Class.Type).Select(field => (field, value: field.GetValue(instance.Value)))
-            .Where(one => Version == Class.Newest || format.Has(Class.Type, StoredNames.Of(one.field))).ToArray();
-        _fields = [.. fields.Select(one => (one.field, GraphWriter.TextOf(one.value, one.field.FieldType, format)))];
+        var twin = expected is not null && HasSnapshotOf(expected) ? expected : null;
+        var declared = twin?._fields.Select(one => one.Field) ?? FieldsIn(format);
+        var fields = declared.Select(field => (field, value: field.GetValue(instance.Value))).ToArray();
+        var equal = twin is null ? [] : FieldsInSnapshot(format);
+        _fields = new (FieldInfo, string)[fields.Length];
+        foreach (var (position, (field, value)) in fields.Index())
+        {
+            _fields[position] = Array.Exists(equal, stored => stored.Info == field)
+                ? twin!._fields[position]
+                : (field, GraphWriter.TextOf(value, field.FieldType, format));
+        }
+
         _tables =
         [
             .. from one in fields
@@ -77,4 +88,14 @@ internal sealed class InstanceState
             ? null
             : "the bytes of the snapshot, which must be equal for equal states";
     }
+
+    private bool HasSnapshotOf(InstanceState other) =>
+        Class == other.Class && Version == other.Version && Snapshot.AsSpan().SequenceEqual(other.Snapshot);
+
+    private IEnumerable<FieldInfo> FieldsIn(StoredFormat format) => ObjectShape.FieldsOf(Class.Type)
+        .Where(field => Version == Class.Newest || format.Has(Class.Type, StoredNames.Of(field)));
+
+    /// <summary>The fields that equal snapshots prove equal. A user's serializer may forget any field.</summary>
+    private StoredField[] FieldsInSnapshot(StoredFormat format) =>
+        !Class.HasOwnSerializer && Shape.Of(Class.Type) is ObjectShape shape ? format.LayoutOf(shape).Fields : [];
 }

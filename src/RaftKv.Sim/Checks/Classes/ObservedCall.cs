@@ -15,7 +15,8 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
 
     /// <summary>Runs a call. A class without a version keeps the culture of the test.</summary>
     /// <exception cref="NotSupportedException">The new state cannot be stored.</exception>
-    public static ObservedCall Run(ClassInstance instance, KvRequest call, CallInput input, int culture = 0)
+    public static ObservedCall Run(
+        ClassInstance instance, KvRequest call, CallInput input, int culture = 0, InstanceState? expected = null)
     {
         var own = CultureInfo.CurrentCulture;
         if (instance.Class.Schema is not null)
@@ -36,7 +37,7 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
             CultureInfo.CurrentCulture = own;
         }
 
-        return new ObservedCall(outcome, new InstanceState(instance)) { Stop = stopMessage };
+        return new ObservedCall(outcome, new InstanceState(instance, expected)) { Stop = stopMessage };
     }
 
     /// <summary>Describes the first difference in the state or the result; null if there is none.</summary>

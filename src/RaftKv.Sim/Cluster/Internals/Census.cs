@@ -1,5 +1,6 @@
 using System.Collections;
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
@@ -35,6 +36,8 @@ internal sealed class Census
         // They have an item for each method.
         "EtcdServices._byPath", "MethodGate._passed",
     ];
+
+    private static readonly ConditionalWeakTable<Type, FieldInfo[]> _fields = [];
 
     private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly Stack<(object Value, FieldInfo? Owner)> _open = [];
@@ -75,6 +78,12 @@ internal sealed class Census
     private static bool IsData(object part) =>
         part is RaftLog or KvHistory or KvLeases or IKvStore or ClientSession.Remembered;
 
+    private static FieldInfo[] FieldsWithReferences(Type type) =>
+        Array.FindAll(type.GetFields(AllFields), field => HasReferences(field.FieldType));
+
+    private static bool HasReferences(Type type) =>
+        !type.IsValueType || (!type.IsPrimitive && FieldsWithReferences(type).Length > 0);
+
     private void Reach(object? value, FieldInfo? owner)
     {
         if (value is not (null or string) && !IsData(value) && _seen.Add(value))
@@ -104,7 +113,7 @@ internal sealed class Census
     /// <summary>The fields of a pair or a tuple belong to the field that has it.</summary>
     private void ReachFields(object value, FieldInfo? owner)
     {
-        foreach (var field in value.GetType().GetFields(AllFields).Where(each => !each.FieldType.IsPrimitive))
+        foreach (var field in _fields.GetOrAdd(value.GetType(), FieldsWithReferences))
             Reach(field.GetValue(value), owner ?? field);
     }
 
