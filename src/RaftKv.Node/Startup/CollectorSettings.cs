@@ -1,5 +1,4 @@
-using System.Collections;
-using System.Runtime.InteropServices;
+using RaftKv.Terminals;
 
 namespace RaftKv.Node.Startup;
 
@@ -8,7 +7,7 @@ namespace RaftKv.Node.Startup;
 /// collects more often, and each pause is short enough for heartbeats. A measured client does better with the runtime's
 /// own settings. The runtime reads them only when it starts, so the client starts itself again.
 /// </summary>
-internal static partial class CollectorSettings
+internal static class CollectorSettings
 {
     /// <summary>The memory of a busy node beside its heap: the runtime, compiled code and stacks.</summary>
     private const long BesideHeapBytes = 128L << 20;
@@ -21,12 +20,8 @@ internal static partial class CollectorSettings
     /// </summary>
     public static void Reset(string[] arguments)
     {
-        if (OperatingSystem.IsWindows() || _names.Any(name => Environment.GetEnvironmentVariable(name) != null))
-            return;
-        var variables = Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-            .Select(variable => $"{variable.Key}={variable.Value}")
-            .Concat(_names.Select(name => $"{name}=0"));
-        _ = Execute(Environment.ProcessPath!, [.. NodeProcess.Program, .. arguments, null], [.. variables, null]);
+        if (_names.All(name => Environment.GetEnvironmentVariable(name) is null))
+            ProcessRestart.Try([.. NodeProcess.Program, .. arguments], _names.ToDictionary(name => name, _ => "0"));
     }
 
     /// <summary>
@@ -45,7 +40,4 @@ internal static partial class CollectorSettings
         AppContext.SetData("GCHeapHardLimit", (ulong)heapBytes);
         GC.RefreshMemoryLimit();
     }
-
-    [LibraryImport("libc", EntryPoint = "execve", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Execute(string file, string?[] arguments, string?[] variables);
 }

@@ -1,0 +1,50 @@
+using System.Diagnostics;
+using RaftKv.Terminals;
+
+namespace RaftKv.Sim.Commands;
+
+/// <summary>
+/// The runtime's settings for a sweep of clusters, as far as a project file cannot give them. A sweep has some 25,000
+/// warm methods and no hot one, so compiling is its largest cost. No setting changes what a seed does, and a runtime
+/// ignores one that it does not know. tests/Scenarios has the same settings.
+/// </summary>
+internal static class SweepRuntime
+{
+    private const string ProfilesOnlyHotCode = "DOTNET_TieredPGO_InstrumentOnlyHotCode";
+    private const string CommandLineFile = "/proc/self/cmdline";
+    private const long YoungestBytes = 128L << 20;
+
+    /// <summary>A restart would cut off a debugger, or a tool that has started this process to trace it.</summary>
+    private static bool IsObserved => Debugger.IsAttached || IsSet("DOTNET_DiagnosticPorts");
+
+    /// <summary>On Linux, starts a sweep again with these settings. Returns if it has them, or needs none.</summary>
+    public static void Apply(string[] arguments)
+    {
+        var isSweep = arguments is [] or ["sweep" or "coverage" or "bench", ..];
+        if (!isSweep || arguments.Contains("--program") || IsSet(ProfilesOnlyHotCode) || IsObserved)
+            return;
+        if (!OperatingSystem.IsLinux() || !File.Exists(CommandLineFile))
+            return;
+        // It also has the options of "dotnet" itself, and a zero after each word.
+        var commandLine = File.ReadAllText(CommandLineFile).Split('\0').SkipLast(1);
+        ProcessRestart.Try(commandLine, SettingsFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
+    }
+
+    /// <summary>The runtime reads all these numbers as hexadecimal.</summary>
+    private static Dictionary<string, string> SettingsFor(long memoryBytes)
+    {
+        var settings = new Dictionary<string, string>
+        {
+            // The first code of a method gathers its profile, so the method is compiled twice and not three times.
+            [ProfilesOnlyHotCode] = "0",
+            // With a profile, the compiler would inline methods of up to 1,024 bytes. This is its limit without one.
+            ["DOTNET_JitExtDefaultPolicyMaxILProf"] = $"{128:x}",
+        };
+        // Most worlds then end before a collection has to move them. A small container has no room for that.
+        if (memoryBytes >= 16 * YoungestBytes)
+            settings["DOTNET_GCgen0size"] = $"{YoungestBytes:x}";
+        return settings;
+    }
+
+    private static bool IsSet(string variable) => Environment.GetEnvironmentVariable(variable) is not null;
+}

@@ -1,0 +1,44 @@
+using System.Collections;
+using System.Runtime.InteropServices;
+
+namespace RaftKv.Terminals;
+
+/// <summary>Gives a program settings that the runtime reads only from its environment, and only at its start.</summary>
+internal static partial class ProcessRestart
+{
+    /// <summary>
+    /// Starts this program again in the same process, which keeps its id and its console. Returns only if the system
+    /// cannot do this.
+    /// </summary>
+    /// <param name="commandLine">The name of the executable, and its arguments.</param>
+    /// <param name="defaults">Further variables. One that the user has set keeps its value.</param>
+    public static void Try(IEnumerable<string> commandLine, IReadOnlyDictionary<string, string> defaults)
+    {
+        if (OperatingSystem.IsWindows() || Environment.ProcessPath is not { } executable)
+            return;
+        var variables = new Dictionary<string, string>(defaults);
+        foreach (DictionaryEntry own in Environment.GetEnvironmentVariables())
+            variables[$"{own.Key}"] = $"{own.Value}";
+        var environment = variables.Select(variable => $"{variable.Key}={variable.Value}");
+        DeleteDiagnosticSocket();
+        _ = Execute(executable, [.. commandLine, null], [.. environment, null]);
+    }
+
+    /// <summary>The next runtime needs the same name for the socket of tools such as dotnet-trace.</summary>
+    private static void DeleteDiagnosticSocket()
+    {
+        var pattern = $"dotnet-diagnostic-{Environment.ProcessId}-*-socket";
+        try
+        {
+            foreach (var socket in Directory.GetFiles(Path.GetTempPath(), pattern))
+                File.Delete(socket);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The program runs without that socket, too.
+        }
+    }
+
+    [LibraryImport("libc", EntryPoint = "execve", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int Execute(string file, string?[] arguments, string?[] variables);
+}
