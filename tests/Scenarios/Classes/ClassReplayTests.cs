@@ -3,6 +3,7 @@ using RaftKv.Classes;
 using RaftKv.Extensions;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
+using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
@@ -154,7 +155,8 @@ public sealed class ClassReplayTests : IDisposable
         // A snapshot has the format of a backup.
         using var output = new StringWriter();
         var backup = Directory.GetFiles(_directory.Path, "snapshot-*").Max(StringComparer.Ordinal)!;
-        Assert.Equal(ExitCode.Good, await NodeCommandLine.RunAsync(["inspect", backup, "--state"], output, output));
+        var code = await NodeCommandLine.RunAsync(["inspect", backup, "--state"], output, TextWriter.Null);
+        Assert.Equal(ExitCode.Good, code);
         Assert.True(JsonNode.DeepEquals(printed, JsonNode.Parse(output.ToString())));
     }
 
@@ -172,7 +174,9 @@ public sealed class ClassReplayTests : IDisposable
         using var errors = new StringWriter();
         var code = await NodeCommandLine.RunAsync(["inspect", _directory.Path, .. flags], output, errors);
         Assert.True(code == ExitCode.Good, $"{errors}");
-        return ($"{output}", $"{errors}");
+        // The program warns of the tests' own variables, such as RAFTKV_SEEDS.
+        var lines = $"{errors}".Split(Environment.NewLine).SkipWhile(Variables.Warnings().Contains);
+        return ($"{output}", string.Join(Environment.NewLine, lines));
     }
 
     private string[] Content() =>
