@@ -48,12 +48,19 @@ internal static class DebugCommand
 
             var stopsAtEnd = usesPsql && parsed.GetResult(at) is null;
             var from = TimeSpan.FromSeconds(stopsAtEnd ? LatestSeconds : parsed.GetValue(at));
+            long? stuckEvent = parsed.GetResult(firstEvent) is null ? null : parsed.GetValue(firstEvent);
             var result = programs switch
             {
-                null => StopInWorld(schedule, from, parsed.GetValue(firstEvent), output),
+                null => StopInWorld(schedule, from, stuckEvent, output),
                 _ when usesPsql => StopForPsql(WorkerProcess.Of(programs), schedule, from, output),
                 _ => StopInDebugger(WorkerProcess.Of(programs), schedule, from, output),
             };
+            if (result is null)
+            {
+                output.WriteLine($"{schedule.Name} did not run to its end.");
+                return ExitCode.Undecided;
+            }
+
             output.WriteLine($"{schedule.Name} ends: {result.Violation ?? "every property held"}");
             return result.Verdict == SeedVerdict.Failed ? ExitCode.Violation : ExitCode.Good;
         });
@@ -61,9 +68,25 @@ internal static class DebugCommand
     }
 
     /// <summary>The run has no watchdog, because it waits for its user.</summary>
-    private static SeedResult StopInWorld(Schedule schedule, TimeSpan at, long firstEvent, TextWriter output) =>
-        (schedule with { IsWatched = false }).Run(
-            TextWriter.Null, prepare: world => new Debugger(world, at, Console.In, output, firstEvent).Attach());
+    /// <returns>Null if the user has ended it early.</returns>
+    private static SeedResult? StopInWorld(Schedule schedule, TimeSpan at, long? stuckEvent, TextWriter output)
+    {
+        if (stuckEvent is not null)
+        {
+            output.WriteLine($"To see where event {stuckEvent} is stuck, attach a .NET debugger to process "
+                + $"{Environment.ProcessId}, and enter 'run'. To leave, enter 'quit'.");
+        }
+
+        Debugger? debugger = null;
+        var result = (schedule with { IsWatched = false }).Run(TextWriter.Null, prepare: Attach);
+        return debugger is { HasQuit: true } ? null : result;
+
+        void Attach(SimWorld world)
+        {
+            debugger = new(world, at, Console.In, output, stuckEvent ?? 0) { MayBeStuck = stuckEvent is not null };
+            debugger.Attach();
+        }
+    }
 
     private static SeedResult StopForPsql(WorkerProcess worker, Schedule schedule, TimeSpan at, TextWriter output) =>
         worker.Run(schedule, new Breakpoint(at, ticks =>

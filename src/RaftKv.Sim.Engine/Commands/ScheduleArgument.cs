@@ -59,6 +59,12 @@ internal static class ScheduleArgument
         var text = result.Tokens[0].Value;
         if (ulong.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var seed))
             return scenario.ScheduleOf(seed);
+        if (text.Length == 0)
+        {
+            result.AddError("SEED|FILE is empty. Give a seed or the file of a schedule.");
+            return null;
+        }
+
         try
         {
             var schedule = ScheduleFile.Read(text, scenario).Schedule;

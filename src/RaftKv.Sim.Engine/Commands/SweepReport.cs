@@ -63,6 +63,8 @@ internal static partial class SweepReport
     {
         { Failed: > 0 } =>
             $"FAILED: {sweep.Failed} of {Count(sweep.Seeds, "seed")} {Verb(sweep.Failed, "violate")} a property.",
+        { Undecided: > 0, IsInterrupted: true } =>
+            $"UNDECIDED: interrupted; {Count(sweep.Undecided, "seed")} got no verdict, and {sweep.Unrun} did not run.",
         { Undecided: > 0 } =>
             $"UNDECIDED: {sweep.Undecided} of {Count(sweep.Seeds, "seed")} {Verb(sweep.Undecided, "exceed")} "
             + "the checker's budget or the CPU limit.",

@@ -16,11 +16,18 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
         links          show the links that are down or held
         disks          show the files of each server
         branch N       use other random choices from here on; each number N gives another future
-        run, quit      continue to the end
+        run            continue to the end
+        quit           the same; after --event, end the run here
         """;
 
     private Func<bool> _stops = () => world.Now >= from && world.Scheduler.EventCount >= firstEvent;
     private int _shown;
+
+    /// <summary>Whether "quit" and the end of the input end the run, because its next event may never end.</summary>
+    public bool MayBeStuck { get; init; }
+
+    /// <summary>Whether the user has ended the run in that way. Its result then says nothing.</summary>
+    public bool HasQuit { get; private set; }
 
     /// <summary>Connects the debugger to its world.</summary>
     public void Attach() => world.Scheduler.Watch = () =>
@@ -37,7 +44,7 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
     private bool Obey()
     {
         output.Write(string.Create(CultureInfo.InvariantCulture, $"{world.Now.TotalSeconds:F7} s> "));
-        var words = (input.ReadLine() ?? "run").Split(' ', 2, StringSplitOptions.TrimEntries);
+        var words = (input.ReadLine() ?? "quit").Split(' ', 2, StringSplitOptions.TrimEntries);
         switch (words)
         {
             case [""]:
@@ -54,6 +61,8 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
                 world.Decisions.DrawAnew(future);
                 output.WriteLine($"From here on, the run uses the random choices of future {future}.");
                 return false;
+            case ["quit"] when MayBeStuck:
+                throw Quit();
             case ["run" or "quit"]:
                 _stops = () => false;
                 return true;
@@ -82,6 +91,15 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
                 output.WriteLine($"'{string.Join(' ', words)}' is no command. 'help' lists them.");
                 return false;
         }
+    }
+
+    /// <summary>A failed world runs no further event, even if its scenario catches the exception.</summary>
+    private OperationCanceledException Quit()
+    {
+        HasQuit = true;
+        var end = new OperationCanceledException("The user has ended the run.");
+        world.Scheduler.Fail(null, end);
+        return end;
     }
 
     private void ShowNewLines()

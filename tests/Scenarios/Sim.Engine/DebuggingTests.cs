@@ -1,4 +1,5 @@
 using RaftKv.Sim;
+using RaftKv.Sim.Commands;
 using RaftKv.Sim.Debugging;
 using RaftKv.Sim.Seeds;
 using Xunit;
@@ -16,6 +17,16 @@ public sealed class DebuggingTests
         Assert.Contains("wal-0000000000000001.log", output, StringComparison.Ordinal);
         Assert.Contains("is Leader in term", output, StringComparison.Ordinal);
         Assert.Equal(Simulation.Run(Clusters.Small(3)).TraceHash, result.TraceHash);
+    }
+
+    [Theory]
+    [InlineData("replay")]
+    [InlineData("debug")]
+    public void An_empty_name_of_a_run_is_refused(string command)
+    {
+        using var output = new StringWriter();
+        Assert.Equal(ExitCode.WrongUsage, SimCommandLine.Run([command, ""], output, output));
+        Assert.Contains("SEED|FILE is empty", $"{output}", StringComparison.Ordinal);
     }
 
     [Fact]

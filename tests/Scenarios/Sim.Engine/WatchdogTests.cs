@@ -50,6 +50,21 @@ public sealed class WatchdogTests : IDisposable
         Assert.Equal("1.0000000 s> the event", $"{_output}");
     }
 
+    [Theory]
+    [InlineData("quit", false)]
+    [InlineData("", false)]
+    [InlineData("run", true)]
+    public void A_user_can_leave_the_debugger_without_that_event(string input, bool runsEvent)
+    {
+        var hasRun = false;
+        using var commands = new StringReader(input);
+
+        new Lookup(() => hasRun = true).ScheduleOf(3).Run(prepare: world =>
+            new Debugger(world, TimeSpan.Zero, commands, _output, firstEvent: 2) { MayBeStuck = true }.Attach());
+
+        Assert.Equal(runsEvent, hasRun);
+    }
+
     [Fact]
     public void A_slow_event_of_a_user_is_named_and_may_still_end()
     {
