@@ -20,18 +20,22 @@ internal static partial class ProcessRestart
         foreach (DictionaryEntry own in Environment.GetEnvironmentVariables())
             variables[$"{own.Key}"] = $"{own.Value}";
         var environment = variables.Select(variable => $"{variable.Key}={variable.Value}");
-        DeleteDiagnosticSocket();
+        if (OperatingSystem.IsLinux())
+            DeleteDiagnosticSocket();
         _ = Execute(executable, [.. commandLine, null], [.. environment, null]);
     }
 
     /// <summary>The next runtime needs the same name for the socket of tools such as dotnet-trace.</summary>
     private static void DeleteDiagnosticSocket()
     {
-        var pattern = $"dotnet-diagnostic-{Environment.ProcessId}-*-socket";
+        const int StartTimeAfterName = 20;
         try
         {
-            foreach (var socket in Directory.GetFiles(Path.GetTempPath(), pattern))
-                File.Delete(socket);
+            // The start time tells this process from one with the same id in another container.
+            var afterName = File.ReadAllText("/proc/self/stat").Split(')')[^1];
+            var startTime = afterName.Split(' ')[StartTimeAfterName];
+            var socket = $"dotnet-diagnostic-{Environment.ProcessId}-{startTime}-socket";
+            File.Delete(Path.Combine(Path.GetTempPath(), socket));
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -40,7 +40,7 @@ internal static class SweepRuntime
             // With a profile, the compiler would inline methods of up to 1,024 bytes. This is its limit without one.
             ["DOTNET_JitExtDefaultPolicyMaxILProf"] = $"{128:x}",
         };
-        // Most worlds then end before a collection has to move them. A small container has no room for that.
+        // More worlds then end before a collection has to move them. A small container has no room for that.
         if (memoryBytes >= 16 * YoungestBytes)
             settings["DOTNET_GCgen0size"] = $"{YoungestBytes:x}";
         return settings;
