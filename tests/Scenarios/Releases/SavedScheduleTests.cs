@@ -23,6 +23,8 @@ public sealed class SavedScheduleTests
         { "dd800ef", "class" },
         { "38d721e", "consensus" }, { "38d721e", "etcd" }, { "38d721e", "operations" }, { "38d721e", "operator" },
         { "38d721e", "class" },
+        { "52048eb", "consensus" }, { "52048eb", "etcd" }, { "52048eb", "operations" }, { "52048eb", "operator" },
+        { "52048eb", "class" }, { "52048eb", "availability" },
     };
 
     [Theory]

@@ -13,9 +13,9 @@ public sealed class SurfaceTests
         // The next release is recorded from this file.
         await File.WriteAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "surface.txt"), today);
 
-        var releases = Directory.GetFiles(Path.Combine(Repository.Root, "tests/Scenarios/Releases"), "surface-*.txt");
-        Assert.NotEmpty(releases);
-        var gone = releases.SelectMany(File.ReadLines).Except(today).ToArray();
+        var released = File.ReadLines(Path.Combine(Repository.Root, "tests/Scenarios/Releases/surface.txt")).ToArray();
+        Assert.NotEmpty(released);
+        var gone = released.Except(today).ToArray();
         Assert.True(gone.Length == 0, $"A release had these names, so they must stay:\n{string.Join('\n', gone)}");
     }
 }

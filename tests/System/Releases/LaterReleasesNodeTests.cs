@@ -48,6 +48,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("8a6ae6b")]
     [InlineData("dd800ef")]
     [InlineData("38d721e")]
+    [InlineData("52048eb")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -97,6 +98,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("dd800ef", true)]
     [InlineData("38d721e", false)]
     [InlineData("38d721e", true)]
+    [InlineData("52048eb", false)]
+    [InlineData("52048eb", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
