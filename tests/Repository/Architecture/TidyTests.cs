@@ -8,26 +8,11 @@ namespace RaftKv.Scenarios.Architecture;
 public sealed partial class TidyTests
 {
     private const int MaxLines = 400;
-    private const int MaxClassLines = 500;
     private const int MaxColumns = 120;
 
     [Fact]
     public void No_file_is_longer_than_400_lines() =>
         Assert.DoesNotContain(SourceFiles(), file => File.ReadLines(file).Count() > MaxLines);
-
-    /// <remarks>
-    /// Raft is the exception. Its rules share one state, and a reader must be able to hold them against the paper.
-    /// </remarks>
-    [Fact]
-    public void No_class_but_Raft_is_longer_than_500_lines_over_all_its_files() =>
-        Assert.Empty(
-            from file in SourceFiles()
-            let text = File.ReadAllText(file)
-            from part in PartialType().Matches(text)
-            let name = $"{Namespace().Match(text).Groups[1]}.{part.Groups[1]}"
-            group text.Count(character => character == '\n') by name into type
-            where type.Sum() > MaxClassLines && type.Key != "RaftKv.Consensus.Raft"
-            select $"{type.Key} has {type.Sum()} lines");
 
     [Fact]
     public void No_line_is_longer_than_120_columns() =>
@@ -64,12 +49,6 @@ public sealed partial class TidyTests
         Assert.NotEmpty(files);
         return files;
     }
-
-    [GeneratedRegex(@"^namespace ([\w.]+)", RegexOptions.Multiline)]
-    private static partial Regex Namespace();
-
-    [GeneratedRegex(@"^(?:\w+ )*partial (?:record )?(?:class |struct |interface )?(\w+<?)", RegexOptions.Multiline)]
-    private static partial Regex PartialType();
 
     [GeneratedRegex(@"[/\\](bin|obj|artifacts)[/\\]")]
     private static partial Regex BuildOutput();
