@@ -236,7 +236,7 @@ internal sealed partial class SocketNetwork(
 
     private static IPEndPoint ResolveLocal(HostPort address) =>
         IPAddress.TryParse(address.Host, out var ip)
-            ? new IPEndPoint(ip, address.Port)
+            ? new IPEndPoint(WildcardAddress.FitToKernel(ip), address.Port)
             : new IPEndPoint(Dns.GetHostAddresses(address.Host)[0], address.Port);
 
     [LoggerMessage(Level = LogLevel.Debug, Message = "{Peer} has left during the TLS handshake: {Reason}")]

@@ -246,7 +246,7 @@ internal sealed class NodeOptions : IValidatableObject
 
     /// <summary>The end point of the HTTP pages; <see langword="null"/> if they are off.</summary>
     public IPEndPoint? HttpEndPoint() =>
-        HttpPort == 0 ? null : new IPEndPoint(IPAddress.Parse(HttpAddress), HttpPort);
+        HttpPort == 0 ? null : new IPEndPoint(WildcardAddress.FitToKernel(IPAddress.Parse(HttpAddress)), HttpPort);
 
     /// <summary>The files for TLS; <see langword="null"/> if nothing is encrypted.</summary>
     public TlsOptions? Tls() => CaFile.Length == 0
@@ -279,7 +279,7 @@ internal sealed class NodeOptions : IValidatableObject
     {
         if (EtcdPort == 0)
             return null;
-        var address = IPAddress.Parse(EtcdAddress);
+        var address = WildcardAddress.FitToKernel(IPAddress.Parse(EtcdAddress));
         var isAny = address.Equals(IPAddress.Any) || address.Equals(IPAddress.IPv6Any);
         var options = new EtcdOptions
         {

@@ -56,7 +56,7 @@ internal readonly record struct EtcdUrl(bool UsesTls, HostPort Address)
         {
             "localhost" => IPAddress.Loopback,
             "0.0.0.0" when Socket.OSSupportsIPv6 => IPAddress.IPv6Any,
-            var host when IPAddress.TryParse(host, out var ip) => ip,
+            var host when IPAddress.TryParse(host, out var ip) => WildcardAddress.FitToKernel(ip),
             _ => throw new UsageException($"--{flag} needs an IP address or localhost, but has '{this}'."),
         },
         Address.Port);
