@@ -2,6 +2,7 @@ using System.CommandLine;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
+using RaftKv.Storage;
 
 namespace RaftKv.Node.Commands;
 
@@ -10,11 +11,17 @@ internal static class MemberCommand
 {
     public static Command CreateList(ClientOptions options)
     {
-        var command = new Command("members", "List the members of the cluster and mark the leader.");
+        var ifFounders = new Option<bool>("--if-founders")
+        {
+            Description = "Print nothing unless 'init' has created the cluster with exactly these members.",
+        };
+        var command = new Command("members", "List the members of the cluster and mark the leader.") { ifFounders };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var clerk = options.Connect(parsed);
-            Print(await clerk.GetMembersAsync(cancellationToken), parsed);
+            var members = await clerk.GetMembersAsync(cancellationToken);
+            if (!parsed.GetValue(ifFounders) || AreFounders(members.Configuration))
+                Print(members, parsed);
             return ExitCode.Good;
         });
         return command;
@@ -56,6 +63,13 @@ internal static class MemberCommand
                 parsed, new() { ["id"] = id.Value, ["address"] = address, ["role"] = name },
                 $"{id.Value}  {address}  {name}");
         }
+    }
+
+    /// <summary>Whether <c>init</c> would give these ids and addresses the fingerprint of their cluster.</summary>
+    private static bool AreFounders(Configuration current)
+    {
+        var voters = current.Members.Select(member => new Member(member.Id, member.Address, MemberRole.Voter));
+        return FirstStart.Founds(new Configuration(voters)).Configuration!.Founding == current.Founding;
     }
 
     private static AdministrationCommand CreateChange(
