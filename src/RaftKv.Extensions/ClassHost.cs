@@ -86,14 +86,17 @@ internal sealed partial class ClassHost(
         await OnLoopAsync(_ => node.StopAsync()).WaitAsync(timeout, CancellationToken.None).ConfigureAwait(false);
     }
 
-    public async Task<HealthCheckResult> CheckHealthAsync(
-        HealthCheckContext context, CancellationToken cancellationToken = default)
+    public Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default) => CheckAsync(context, query: "");
+
+    /// <summary>Runs the checks that <c>/readyz</c> of a node runs for this query.</summary>
+    public async Task<HealthCheckResult> CheckAsync(HealthCheckContext context, string query)
     {
         if (_waitsForCluster && !_fault.Task.IsCompleted)
             return context.Failure($"the server of {_name} waits for the other members; see its log");
         if (_health is null || _fault.Task.IsCompleted)
             return context.Failure($"the server of {_name} does not run");
-        var report = await _health.ReadyPageAsync(query: "").ConfigureAwait(false);
+        var report = await _health.ReadyPageAsync(query).ConfigureAwait(false);
         var failures = report.Results.Where(result => result.Problem is not null).Select(result => result.Failure);
         var conflict = cluster.Conflict;
         if (!report.IsHealthy)

@@ -20,4 +20,23 @@ public static class ReplicatedHealthServices
         this IServiceCollection services, IConfiguration configuration, HealthStatus? failureStatus = null,
         IEnumerable<string>? tags = null)
         where T : class, new() => ReplicatedServices.Add<T>(services, configuration, failureStatus, tags);
+
+    /// <summary>
+    /// Adds a check for a readiness probe. Unlike the health check of the class, it fails while the server has no vote,
+    /// and a fault of the class never fails it on all servers. So a command can still arrive to correct the state.
+    /// </summary>
+    /// <typeparam name="T">A class for which the program calls <c>AddReplicated</c>.</typeparam>
+    /// <param name="checks">The health checks of the host.</param>
+    /// <param name="name">The name by which an endpoint selects the check.</param>
+    /// <param name="tags">The tags by which an endpoint selects the check.</param>
+    public static IHealthChecksBuilder AddReplicatedReadiness<T>(
+        this IHealthChecksBuilder checks, string name, IEnumerable<string>? tags = null)
+        where T : class
+    {
+        return checks.Add(new(name, provider => new ClassReadiness(HostOf(provider)), failureStatus: null, tags));
+
+        static ClassHost HostOf(IServiceProvider provider) => provider.GetKeyedService<ClassHost>(typeof(T))
+            ?? throw new InvalidOperationException(
+                $"This program is no server of {typeof(T).Name}. Call AddReplicated<{typeof(T).Name}>, too.");
+    }
 }

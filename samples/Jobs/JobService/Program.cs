@@ -5,6 +5,7 @@ using Samples;
 
 var builder = WebApplication.CreateBuilder(args);
 builder.Services.AddReplicated<JobQueue>(builder.Configuration.GetSection("Jobs"));
+builder.Services.AddHealthChecks().AddReplicatedReadiness<JobQueue>("ready");
 builder.Services.AddHttpClient().AddProblemDetails().AddHostedService<DeadLetterReporter>();
 var app = builder.Build();
 app.UseExceptionHandler(new ExceptionHandlerOptions
@@ -18,7 +19,8 @@ app.UseExceptionHandler(new ExceptionHandlerOptions
 });
 
 var queue = app.Services.GetRequiredService<ReplicatedClient<JobQueue>>();
-app.MapHealthChecks("/health");
+app.MapHealthChecks("/health", new() { Predicate = check => check.Name != "ready" });
+app.MapHealthChecks("/ready", new() { Predicate = check => check.Name == "ready" });
 app.MapGet("/jobs", () => queue.CallAsync(q => q.Count()));
 app.MapPost("/jobs", async (NewJob job) => job.Payload is { Length: <= 100_000 }
     ? Results.Ok(await queue.CallAsync(q => q.Add(job.Payload, job.Priority)))

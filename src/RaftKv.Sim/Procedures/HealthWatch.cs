@@ -32,11 +32,14 @@ internal sealed class HealthWatch
     public bool IsQuiet { get; set; }
 
     /// <summary>Asks a node of the cluster. If it is ready, it must have all that was committed a second ago.</summary>
-    public async Task<HealthReport> ProbeAsync(Machine machine)
+    public async Task<HealthReport> ProbeAsync(Machine machine, bool needsVote = false)
     {
         var (cluster, asked) = (_site.Cluster, _site.World.Now);
         var voters = KnownCluster.ServersOf(machine).Where(Votes).ToArray();
-        var report = await ProbeOf(machine).ReadyAsync();
+        var report = await ProbeOf(machine).ReadyAsync(needsVote);
+        var hasVote = voters.Length > 0 || KnownCluster.ServersOf(machine).Any(Votes);
+        if (needsVote && report.IsHealthy && !hasVote && machine.Server is not null)
+            throw Promise.Health.Broken($"{machine.Address} is ready as a voter, but has no vote");
         foreach (var server in voters.Where(server => report.IsHealthy && Votes(server) && !server.Replica.IsStopped))
         {
             var next = server.Replica.Applied.Next;
@@ -91,7 +94,7 @@ internal sealed class HealthWatch
     {
         var machine = _site.Machines[choose.Choose("node", _site.Machines.Count)];
         if (_site.Cluster.Nodes.Contains(machine) && machine != _site.Lent && !IsQuiet)
-            await ProbeAsync(machine);
+            await ProbeAsync(machine, needsVote: true);
     }
 
     private HealthProbe ProbeOf(Machine machine)

@@ -67,6 +67,19 @@ public sealed class HealthPageTests
     });
 
     [Fact]
+    public void A_learner_is_ready_unless_the_probe_demands_a_vote() => Run(async (_, cluster, probe) =>
+    {
+        AssertFailures(await probe.ReadyPageAsync("?voter=true"));
+
+        var demotion = new MemberChange(MemberChangeKind.Demote, cluster.Follower.Replica.Raft.Id);
+        await cluster.Leader.Replica.ChangeMembershipAsync([demotion]);
+        await cluster.SettleAsync();
+
+        AssertFailures(await probe.ReadyPageAsync("?voter=true"), "voter");
+        AssertFailures(await probe.ReadyPageAsync(""));
+    });
+
+    [Fact]
     public void Callers_share_one_check_and_its_result_for_a_while() => Rig.Run(async rig =>
     {
         var runs = 0;

@@ -49,6 +49,12 @@ internal sealed partial class ClassHealth
     /// <summary>The failure of the health check; <see langword="null"/> if it passes.</summary>
     public string? Fault => OwnDifference ?? DifferenceOfAllOthers() ?? SnapshotFault;
 
+    /// <summary>
+    /// The part of <see cref="Fault"/> for which calls should go to another server. It never hits all servers, because
+    /// then no command could arrive to correct the state.
+    /// </summary>
+    public string? FollowerFault => _replica.Raft.Role == Role.Leader ? null : OwnDifference;
+
     /// <summary>The exceptions of methods that have become answers. Any thread may read it.</summary>
     public long Exceptions { get; private set; }
 

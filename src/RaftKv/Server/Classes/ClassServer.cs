@@ -104,6 +104,7 @@ internal sealed class ClassServer : IDisposable
         Health.WarnOfVersion();
         _skipped.Check();
         nodeHealth.Add(ClassHealth.Check, () => Health.Fault ?? _skipped.Undecided);
+        nodeHealth.VoterFault = () => Health.FollowerFault ?? _skipped.Undecided;
     }
 
     /// <summary>Answers a query of a client, or the leader's request for a report.</summary>

@@ -8,6 +8,9 @@ namespace RaftKv.Server;
 /// <param name="clock">A clock whose timers do not depend on that loop.</param>
 internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
 {
+    /// <summary>The parameter with which only a voter passes <c>/readyz</c>.</summary>
+    public const string VotersOnly = "voter=true";
+
     private const string Loop = "loop";
     private const long NobodyWaits = long.MinValue;
 
@@ -21,8 +24,8 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
         AskAsync(() => Task.FromResult(new HealthReport([])), HealthCheck.Timeout);
 
     /// <summary>Checks whether the node is ready for writes.</summary>
-    public Task<HealthReport> ReadyAsync() => Health is { } health
-        ? AskAsync(health.CheckAsync, health.LongestCheck + HealthCheck.Timeout)
+    public Task<HealthReport> ReadyAsync(bool needsVote = false) => Health is { } health
+        ? AskAsync(needsVote ? health.CheckVoterAsync : health.CheckAsync, health.LongestCheck + HealthCheck.Timeout)
         : Task.FromResult(new HealthReport([new("start", "the node is still reading its log")]));
 
     /// <summary>Answers <c>/health</c>. As in etcd, each alarm is a failure. So is a full store without one.</summary>
@@ -37,7 +40,7 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
     /// <param name="query">The query of the URL.</param>
     /// <param name="more">Further results.</param>
     public async Task<HealthReport> ReadyPageAsync(string query, params HealthResult[] more) => Page(
-        await ReadyAsync(), query,
+        await ReadyAsync(needsVote: Parameters(query).Contains(VotersOnly)), query,
         Alarms.Where(alarm => alarm.Kind == KvAlarmKind.Corrupt).Take(1)
             .Select(alarm => new HealthResult("data_corruption", $"{alarm.Refusal}")).Concat(more));
 

@@ -66,6 +66,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Whether the node is ready only if this replica keeps up with its group.</summary>
     public Func<Raft, bool> Needs { get; set; } = static _ => true;
 
+    /// <summary>Returns why a rollout must not count on this voter; <see langword="null"/> if it may.</summary>
+    public Func<string?> VoterFault { get; set; } = static () => null;
+
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
@@ -111,6 +114,16 @@ internal sealed class NodeHealth : IDisposable
             First("linearizable_read", replicas.Select(replica => replica.Read)),
             First("commit", replicas.Select(replica => replica.Commit)),
         ]);
+    }
+
+    /// <summary>Like <see cref="CheckAsync"/>, but the node must also vote in one of its groups.</summary>
+    public async Task<HealthReport> CheckVoterAsync()
+    {
+        var report = await CheckAsync();
+        var problem = Rafts.Any(raft => raft.Configuration.IsVoter(raft.Id))
+            ? VoterFault()
+            : "this node has no vote; add it to the cluster, or promote it if it is a learner";
+        return new HealthReport([.. report.Results, new("voter", problem)]);
     }
 
     /// <inheritdoc/>
