@@ -1,4 +1,4 @@
-# Three RaftKv nodes, from Kubernetes 1.31 on. docs/operate/kubernetes.md explains the first start, and how to replace a node.
+# Three RaftKv nodes, from Kubernetes 1.31 on. docs/operate/kubernetes.md explains the first start, upgrades and replacements.
 # Their certificates are in the secret raftkv-tls.
 apiVersion: v1
 kind: ConfigMap
@@ -11,15 +11,15 @@ data:
   RAFTKV_Members__1: raftkv-1.raftkv:7001
   RAFTKV_Members__2: raftkv-2.raftkv:7001
   RAFTKV_Members__3: raftkv-3.raftkv:7001
-  # A pod's name may not resolve yet when the pod starts, or still to its former address.
-  RAFTKV_ListenAddress: 0.0.0.0
+  # A pod's name may not resolve yet when the pod starts, or still to its former address. :: includes IPv4.
+  RAFTKV_ListenAddress: "::"
   RAFTKV_DataDirectory: /data/raftkv
   RAFTKV_CaFile: /tls/ca.crt
   RAFTKV_CertFile: /tls/node.crt
   RAFTKV_KeyFile: /tls/node.key
   RAFTKV_ClientCaFile: /tls/client-ca.crt
   RAFTKV_HttpPort: "9001"
-  RAFTKV_HttpAddress: 0.0.0.0
+  RAFTKV_HttpAddress: "::"
 ---
 apiVersion: v1
 kind: Service
@@ -53,6 +53,11 @@ spec:
   # The number of a pod is the id of its first node, and ids begin at 1.
   ordinals: { start: 1 }
   podManagementPolicy: Parallel
+  # Run deploy/kubernetes/rollout after each change. RollingUpdate would stop a pod while another is down.
+  updateStrategy:
+    type: OnDelete
+    # The null clears this field in a StatefulSet that has had RollingUpdate.
+    rollingUpdate: null
   selector: { matchLabels: { app: raftkv } }
   template:
     metadata:
@@ -62,13 +67,14 @@ spec:
       # Otherwise a service named raftkv-... would add variables that look like options of a node.
       enableServiceLinks: false
       securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      # A .NET program that crashes as process 1 can hang instead of ending.
+      shareProcessNamespace: true
+      # A machine with two voters would take the majority with it. Remove this only for a trial.
       affinity:
         podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector: { matchLabels: { app: raftkv } }
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: { matchLabels: { app: raftkv } }
       containers:
         - name: raftkv
           image: raftkv
@@ -78,12 +84,35 @@ spec:
             - |
               id=$(env | sed -n "s/^RAFTKV_Members__\([0-9]*\)=$POD\..*/\1/p")
               export RAFTKV_Id="${id:?no member in the ConfigMap raftkv has the address of $POD}"
-              # A node whose id is not the number of its pod replaces another.
-              [ "$POD" = "raftkv-$id" ] || exec /app/RaftKv.Node serve --join
-              if [ "$FOUND" = yes ] && { [ ! -e /data/raftkv ] || [ -e /data/raftkv/unfinished ]; }; then
+              # Any node but the first three may have been added to a running cluster.
+              case "$POD=$id" in
+                raftkv-1=1 | raftkv-2=2 | raftkv-3=3) join= ;;
+                *) join=--join ;;
+              esac
+
+              is_listed_as_founder() {
+                all=$(env | sed -n 's/^RAFTKV_Members__[0-9]*=//p' | paste -s -d , -)
+                if ! members=$(/app/RaftKv.Node client members --if-founders --timeout 40 --endpoints "$all" \
+                  --cacert "$RAFTKV_CaFile" --cert "$RAFTKV_CertFile" --key "$RAFTKV_KeyFile"); then
+                  echo "No leader says whether node $id is a founder. If the cluster has run, delete the ConfigMap" \
+                    "raftkv-founding. If it is new, list all its ids there, as in FOUND=1,4,5." >&2
+                  exit 1
+                fi
+                echo "$members" | grep -q "^$id "
+              }
+
+              is_founder() {
+                case ",$FOUND," in
+                  *",$id,"*) true ;;
+                  ,yes,) [ -z "$join" ] || is_listed_as_founder ;;
+                  *) false ;;
+                esac
+              }
+
+              if { [ ! -e /data/raftkv ] || [ -e /data/raftkv/unfinished ]; } && is_founder; then
                 /app/RaftKv.Node init
               fi
-              exec /app/RaftKv.Node serve
+              exec /app/RaftKv.Node serve $join
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             # For `kubectl exec POD -- /app/RaftKv.Node client`.
@@ -108,7 +137,8 @@ spec:
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http }
+            # The disruption budget counts ready pods, so only a voter is ready.
+            httpGet: { path: "/readyz?voter=true", port: http }
             timeoutSeconds: 5
           resources:
             requests: { cpu: 500m, memory: 1Gi }

@@ -55,6 +55,11 @@ spec:
   ordinals: { start: 1 }
   # No server is ready before a majority runs.
   podManagementPolicy: Parallel
+  # Run deploy/kubernetes/rollout after each change. RollingUpdate would stop a pod while another is down.
+  updateStrategy:
+    type: OnDelete
+    # The null clears this field in a StatefulSet that has had RollingUpdate.
+    rollingUpdate: null
   selector: { matchLabels: { app: jobs } }
   template:
     metadata:
@@ -62,13 +67,14 @@ spec:
     spec:
       enableServiceLinks: false
       securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      # A .NET program that crashes as process 1 can hang instead of ending.
+      shareProcessNamespace: true
+      # A machine with two voters would take the majority with it. Remove this only for a trial.
       affinity:
         podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector: { matchLabels: { app: jobs } }
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector: { matchLabels: { app: jobs } }
       containers:
         - name: jobs
           image: jobs
@@ -80,8 +86,8 @@ spec:
             - { name: Jobs__Members__1, value: "jobs-1.jobs-members:7001" }
             - { name: Jobs__Members__2, value: "jobs-2.jobs-members:7001" }
             - { name: Jobs__Members__3, value: "jobs-3.jobs-members:7001" }
-            # A pod's name may not resolve yet when the pod starts, or still to its former address.
-            - { name: Jobs__ListenAddress, value: "0.0.0.0:7001" }
+            # A pod's name may not resolve yet when the pod starts, or still to its former address. :: includes IPv4.
+            - { name: Jobs__ListenAddress, value: "[::]:7001" }
             - { name: Jobs__AllowPlaintext, value: "true" }
             - { name: Jobs__DataDirectory, value: /data/jobs }
           volumeMounts:
@@ -91,7 +97,8 @@ spec:
             - { name: http, containerPort: 8080 }
           # There is no probe of liveness on /health: a restart does not help a server that lacks a majority.
           readinessProbe:
-            httpGet: { path: /health, port: http }
+            # The disruption budget counts ready pods, so only a voter is ready.
+            httpGet: { path: /ready, port: http }
             timeoutSeconds: 5
           resources:
             requests: { cpu: 500m, memory: 1Gi }

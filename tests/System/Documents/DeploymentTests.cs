@@ -33,34 +33,27 @@ public sealed partial class DeploymentTests
     [LinuxFact]
     public void A_pod_runs_the_node_that_has_its_address_and_only_a_founder_initializes()
     {
-        using var volume = new TemporaryDirectory();
-        Assert.Equal("1 init\n1 serve\n", Start("raftkv-1", found: "yes"));
-        Assert.Equal("1 serve\n", Start("raftkv-1", found: ""));
-        Assert.Equal("4 serve --join\n", Start("raftkv-2", found: "yes"));
-        Assert.Equal("", Start("raftkv-3", found: "yes"));
-        Directory.CreateDirectory(volume.File("raftkv"));
-        Assert.Equal("1 serve\n", Start("raftkv-1", found: "yes"));
+        Assert.Equal("1 init\n1 serve\n", StartPod("raftkv-1", found: "yes"));
+        Assert.Equal("1 serve\n", StartPod("raftkv-1", found: ""));
+        Assert.Equal("", StartPod("raftkv-3", found: "yes"));
+        Assert.Equal("1 serve\n", StartPod("raftkv-1", found: "yes", hasData: true));
+    }
 
-        string Start(string pod, string found)
-        {
-            var script = PodScript().Match(Manifest).Groups[1].Value
-                .Replace("/app/RaftKv.Node", "echo $RAFTKV_Id", StringComparison.Ordinal)
-                .Replace("/data/raftkv", $"'{volume.File("raftkv")}'", StringComparison.Ordinal);
-            using var shell = Process.Start(new ProcessStartInfo("sh", ["-ec", script])
-            {
-                RedirectStandardOutput = true,
-                RedirectStandardError = true,
-                Environment =
-                {
-                    ["POD"] = pod,
-                    ["FOUND"] = found,
-                    ["RAFTKV_Members__1"] = "raftkv-1.raftkv:7001",
-                    ["RAFTKV_Members__4"] = "raftkv-2.raftkv:7001",
-                    ["RAFTKV_Members__10"] = "raftkv-10.raftkv:7001",
-                },
-            })!;
-            return shell.StandardOutput.ReadToEnd();
-        }
+    [LinuxFact]
+    public void A_later_id_is_a_founder_if_the_leader_or_the_operator_says_so()
+    {
+        Assert.Equal("4 init\n4 serve --join\n", StartPod("raftkv-2", found: "yes", members: "4  b:1  follower"));
+        Assert.Equal("4 init\n4 serve --join\n", StartPod("raftkv-2", found: "1,4,10"));
+    }
+
+    [LinuxFact]
+    public void A_pod_that_is_added_founds_no_cluster()
+    {
+        Assert.Equal("10 serve --join\n", StartPod("raftkv-10", found: ""));
+        Assert.Equal("4 serve --join\n", StartPod("raftkv-2", found: "1,14,41"));
+        Assert.Equal("4 serve --join\n", StartPod("raftkv-2", found: "yes", members: "14  a:1  follower"));
+        Assert.Equal("4 serve --join\n", StartPod("raftkv-2", found: "yes", members: ""));
+        Assert.Equal("", StartPod("raftkv-2", found: "yes"));
     }
 
     [Fact]
@@ -72,6 +65,41 @@ public sealed partial class DeploymentTests
             .. NodeOptionsLoader.All.Select(option => $"RAFTKV_{option.Name}"),
             Variables.Endpoints, Variables.ClusterId, Variables.CaFile, Variables.CertFile, Variables.KeyFile,
         ]));
+    }
+
+    /// <summary>Returns the commands that a pod runs. Without <paramref name="members"/>, no leader answers.</summary>
+    private static string StartPod(string pod, string found, string? members = null, bool hasData = false)
+    {
+        const string FakeNode = """
+            node() {
+              case "$*" in
+                "client members --if-founders "*) [ "$MEMBERS" != unreachable ] && echo "$MEMBERS" ;;
+                *) echo $RAFTKV_Id "$@" ;;
+              esac
+            }
+            """;
+        using var volume = new TemporaryDirectory();
+        if (hasData)
+            Directory.CreateDirectory(volume.File("raftkv"));
+        var script = PodScript().Match(Manifest).Groups[1].Value
+            .Replace("exec /app/RaftKv.Node", "exec echo $RAFTKV_Id", StringComparison.Ordinal)
+            .Replace("/app/RaftKv.Node", "node", StringComparison.Ordinal)
+            .Replace("/data/raftkv", $"'{volume.File("raftkv")}'", StringComparison.Ordinal);
+        using var shell = Process.Start(new ProcessStartInfo("sh", ["-ec", $"{FakeNode}\n{script}"])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+            Environment =
+            {
+                ["POD"] = pod,
+                ["FOUND"] = found,
+                ["MEMBERS"] = members ?? "unreachable",
+                ["RAFTKV_Members__1"] = "raftkv-1.raftkv:7001",
+                ["RAFTKV_Members__4"] = "raftkv-2.raftkv:7001",
+                ["RAFTKV_Members__10"] = "raftkv-10.raftkv:7001",
+            },
+        })!;
+        return shell.StandardOutput.ReadToEnd();
     }
 
     [GeneratedRegex("RAFTKV(_[A-Za-z]+)+")]
