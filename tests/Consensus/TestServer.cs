@@ -15,7 +15,7 @@ internal sealed class TestServer
 
     public TestServer(
         int id, int voters, RecoveredState? recovered = null, RandomBelow? random = null,
-        Func<RaftOptions, RaftOptions>? configure = null, long now = 0)
+        Func<RaftOptions, RaftOptions>? configure = null, long now = 0, bool storesPromises = true)
     {
         Now = now;
         var options = new RaftOptions { Id = Id(id), PreVote = false, CheckQuorum = false };
@@ -24,6 +24,8 @@ internal sealed class TestServer
             recovered = recovered with { Configuration = Voters(voters) };
         Disk.Load(recovered);
         Options = configure is null ? options : configure(options);
+        if (storesPromises)
+            recovered = recovered with { Promises = recovered.Promises with { Durable = Lease.PromiseOf(Options) } };
         Raft = new Raft(Options, recovered, random ?? (_ => 0), Now);
     }
 
@@ -140,7 +142,10 @@ internal sealed class TestServer
     public void Acknowledge(Message append)
     {
         var body = append.AppendEntries;
-        var reply = new AppendReply(true, body.PrevIndex + body.Entries.Length, Term.Zero, body.Round);
+        var reply = new AppendReply(true, body.PrevIndex + body.Entries.Length, Term.Zero, body.Round)
+        {
+            Promise = Lease.PromiseOf(Options),
+        };
         Receive(new Message(append.To, append.From, append.Term, append.Number, reply));
     }
 

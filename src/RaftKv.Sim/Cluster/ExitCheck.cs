@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Server;
 using RaftKv.Sim.World;
+using RaftKv.Storage;
 
 namespace RaftKv.Sim.Cluster;
 
@@ -41,7 +42,10 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
         var fault = error?.InnerException as InjectedFaultException;
         // The file of the health check holds no data, so the node only reports its error.
         var isOfProbe = fault?.File?.EndsWith(DiskProbe.FileName, StringComparison.Ordinal) == true;
-        if (isOfProbe || Machine.IsRefusedDeletion(error))
+        // Without room for its promise, a node gives none.
+        var isOfPromise = fault?.File?.Contains(PromiseFile.Name, StringComparison.Ordinal) == true
+            && DiskFullException.IsCauseOf(error!);
+        if (isOfProbe || isOfPromise || Machine.IsRefusedDeletion(error))
             return;
         var snapshot = OptionalSnapshot.HitBy(fault, machine);
         // Commands write to the scratch file, too.

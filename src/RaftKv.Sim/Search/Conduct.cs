@@ -9,8 +9,6 @@ namespace RaftKv.Sim.Search;
 /// </summary>
 internal sealed class Conduct
 {
-    private const long Timeout = CoreSettings.ElectionTimeoutTicks;
-
     private readonly Raft _raft;
     private readonly HashSet<(MessageKind Request, Term Term, long Number, NodeId Voter)> _answered = [];
 
@@ -18,15 +16,21 @@ internal sealed class Conduct
     private readonly List<bool> _reads = [];
     private long _heardAt;
     private NodeId _heardFrom;
+    private long _promisedUntil;
 
     /// <summary>Call this when the core has started. It may have heard a leader just before.</summary>
-    public Conduct(Raft raft)
+    public Conduct(Raft raft, TimeSpan earlierPromise)
     {
         _raft = raft;
         _heardAt = raft.Now;
+        _promisedUntil = raft.Term == Term.Zero ? long.MinValue : raft.Now + earlierPromise.Ticks;
         if (raft.Configuration.Voters.Count > 1)
             RequireWholeTimeout();
     }
+
+    private long Timeout => _raft.Timeout();
+
+    private bool HasPromised => _raft.Now < _promisedUntil;
 
     /// <summary>
     /// Call this after a step, with the positions of its first message and its first result of a read.
@@ -163,6 +167,8 @@ internal sealed class Conduct
                 && message.From == _raft.Leader:
                 _heardAt = _raft.Now;
                 _heardFrom = message.From;
+                if (message is { Kind: MessageKind.AppendEntries, AppendEntries.TakesNoLease: true })
+                    _promisedUntil = long.MinValue;
                 RequireWholeTimeout();
                 break;
             case MessageKind.AppendEntries when !hasReplied:
@@ -193,7 +199,7 @@ internal sealed class Conduct
         var isChosen = request.Kind == MessageKind.RequestVote && request.RequestVote.IsTransfer;
         var isLeaderGone = before.Role != Role.Leader && (request.From == _heardFrom || _raft.IsReplacingLeader);
         var mustWait = request.Kind == MessageKind.PreVote && Duties.HasUnflushedVote(_raft);
-        var mustReply = !mustWait && (isChosen || isLeaderGone || !HearsLeader(before));
+        var mustReply = !mustWait && (isChosen || isLeaderGone || !(HearsLeader(before) || HasPromised));
         Require(hasReplied == mustReply, "ignore a candidate exactly while it hears a leader or flushes its vote");
         if (_raft.VotedFor == request.From && before.VotedFor != request.From)
             RequireWholeTimeout();
@@ -210,8 +216,11 @@ internal sealed class Conduct
             _raft.OldestSnapshotInTransfer?.Value == sent.Min(), "keep the entries after the snapshots that it sends");
     }
 
-    private void RequireWholeTimeout() =>
-        Require(_raft.ElectionDeadline - _raft.Now is >= Timeout and < 2 * Timeout, "wait a whole election time-out");
+    private void RequireWholeTimeout()
+    {
+        var wait = _raft.ElectionDeadline - _raft.Now;
+        Require(wait >= Timeout && wait < 2 * Timeout, "wait a whole election time-out");
+    }
 
     private void Require(bool isDone, string duty)
     {

@@ -40,7 +40,7 @@ internal sealed class CoreCluster
             var id = new NodeId(number);
             var first = founders.Find(id) is null ? RecoveredState.Fresh : new(default, SnapshotId.None, [founding]);
             var entropy = decisions.Stream(Lanes.Entropy[number]);
-            Servers[number - 1] = new CoreServer(this, settings.OptionsOf(id), entropy, first);
+            Servers[number - 1] = new CoreServer(this, id, entropy, first);
         }
     }
 

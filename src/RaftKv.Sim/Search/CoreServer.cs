@@ -21,7 +21,7 @@ internal sealed class CoreServer
     private static readonly byte[] _piece = [0];
 
     private readonly CoreCluster _cluster;
-    private readonly RaftOptions _options;
+    private readonly NodeId _id;
     private readonly RandomBelow _random;
     private readonly List<Input> _inbox = [];
     private readonly Queue<OutboundMessage> _heldMessages = [];
@@ -33,11 +33,13 @@ internal sealed class CoreServer
     private long _durableToken;
     private int _writesInFlush;
     private int _wakeAt;
+    private int _restarts;
+    private TimeSpan _storedPromise;
 
-    public CoreServer(CoreCluster cluster, RaftOptions options, IDecisions entropy, RecoveredState first)
+    public CoreServer(CoreCluster cluster, NodeId id, IDecisions entropy, RecoveredState first)
     {
         _cluster = cluster;
-        _options = options;
+        _id = id;
         _random = exclusiveMax => entropy.Choose("entropy", exclusiveMax);
         Disk.Load(first);
         Raft = Start();
@@ -85,6 +87,7 @@ internal sealed class CoreServer
         _cluster.Trace?.Crashed(Raft.Id);
         Disk.Crash(Math.Min(survivors, Disk.Queued.Count));
         IsUp = false;
+        _restarts++;
         StoppedUntil = until;
         _inbox.Clear();
         _heldMessages.Clear();
@@ -158,12 +161,16 @@ internal sealed class CoreServer
     [MemberNotNull(nameof(_conduct))]
     private Raft Start()
     {
-        var raft = new Raft(_options, Disk.Recover(), _random, Clock.TicksAt(_cluster.Now));
+        var options = _cluster.Settings.OptionsOf(_id, _restarts);
+        var promises = new StoredPromises(_storedPromise, Lease.PromiseOf(options));
+        if (promises.Durable > _storedPromise)
+            _storedPromise = promises.Durable;
+        var raft = new Raft(options, Disk.Recover() with { Promises = promises }, _random, Clock.TicksAt(_cluster.Now));
         IsUp = true;
         _applied = raft.AppliedIndex;
-        _conduct = new Conduct(raft);
+        _conduct = new Conduct(raft, promises.Earlier);
         _cluster.Trace?.Started(raft);
-        Checks.Started(raft, default, () => HoldsLease);
+        Checks.Started(raft, default, () => IsUp ? Clock.TicksAt(_cluster.Now) : null);
         if (!raft.IsBlank)
             Post(Input.Gone(NodeId.None));
         return raft;

@@ -10,9 +10,9 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
 {
     public const int HeartbeatMs = 40;
     public const int ElectionTimeoutMs = 120;
-    public const long ElectionTimeoutTicks = ElectionTimeoutMs * TimeSpan.TicksPerMillisecond;
     public const int DriftPercent = 20;
     public const int AllServers = -1;
+    private const int ShortTimeoutMs = 2 * HeartbeatMs;
     private const int MostVoters = 7;
     private const int MostMs = 1_000_000;
     private const int MostCount = 1_000;
@@ -31,11 +31,20 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
     /// <summary>The servers that use pre-votes: bit n for server n.</summary>
     public int PreVoters { get; init; } = AllServers;
 
-    /// <summary>The servers that use CheckQuorum. With leases, all do.</summary>
+    /// <summary>The servers that use CheckQuorum. With leases, all do at their first start.</summary>
     public int QuorumCheckers { get; init; } = AllServers;
 
     /// <summary>The servers that take a lease when they lead.</summary>
     public int LeaseTakers { get; init; }
+
+    /// <summary>The servers that have a shorter election time-out at their first start.</summary>
+    public int ShortTimeouts { get; init; }
+
+    /// <summary>The servers that change between the usual and the shorter time-out at each restart.</summary>
+    public int TimeoutChangers { get; init; }
+
+    /// <summary>The servers that run without CheckQuorum and leases after every other restart.</summary>
+    public int QuorumChangers { get; init; }
 
     /// <summary>Whether a message has one entry, and the limits of flow control are reached after a few.</summary>
     public bool HasSmallLimits { get; init; }
@@ -52,7 +61,7 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
     /// <summary>Draws a cluster without deviations.</summary>
     public static CoreSettings Draw(IDecisions choose)
     {
-        return Default with
+        var alike = Default with
         {
             Voters = _drawnVoters[choose.Choose("voters", _drawnVoters.Length)],
             HasLearner = choose.Choose("learner", 3) == 0,
@@ -62,16 +71,37 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
             HasSmallLimits = choose.Choose("small limits", 2) == 0,
             HasSnapshotWindow = choose.Choose("snapshot window", 2) == 0,
         };
+        if (alike.LeaseTakers == 0 || choose.Choose("unlike options", 2) == 0)
+            return alike;
+        return alike with
+        {
+            ShortTimeouts = Some(),
+            TimeoutChangers = AllNoneOrSome(),
+            QuorumChangers = Some(),
+        };
+
+        int Some() => choose.Choose("some servers", 1 << (MostVoters + 3));
 
         int AllNoneOrSome() => choose.Choose("servers", 4) switch
         {
             0 => 0,
-            1 => choose.Choose("some servers", 1 << (MostVoters + 3)),
+            1 => Some(),
             _ => AllServers,
         };
     }
 
-    public RaftOptions OptionsOf(NodeId id) => new()
+    public RaftOptions OptionsOf(NodeId id, int restarts)
+    {
+        var options = UsualOptionsOf(id);
+        var isChanged = restarts % 2 == 1;
+        if (Contains(isChanged ? ShortTimeouts ^ TimeoutChangers : ShortTimeouts, id))
+            options = options with { ElectionTimeout = TimeSpan.FromMilliseconds(ShortTimeoutMs) };
+        if (isChanged && Contains(QuorumChangers, id))
+            options = options with { CheckQuorum = false, LeaseReads = false };
+        return options;
+    }
+
+    private RaftOptions UsualOptionsOf(NodeId id) => new()
     {
         Id = id,
         HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatMs),

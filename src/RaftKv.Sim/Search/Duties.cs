@@ -11,8 +11,6 @@ namespace RaftKv.Sim.Search;
 /// </summary>
 internal static class Duties
 {
-    private const long Timeout = CoreSettings.ElectionTimeoutTicks;
-
     public static void Step(
         Raft raft, long now, in Input input, Effects effects, OpenCalls calls, Conduct conduct, FailoverTurns turns)
     {
@@ -40,7 +38,8 @@ internal static class Duties
             Require(raft, !MustReply(raft, input.Message), "answer a member's request");
         if (input.Kind == InputKind.BatchEnd && raft.Role == Role.Leader)
             CheckWindows(raft);
-        Require(raft, reportsPause ? lateness > 0 : lateness < Timeout, "restart its time-outs exactly after a pause");
+        var judgesPause = reportsPause ? lateness > 0 : lateness < raft.Timeout();
+        Require(raft, judgesPause, "restart its time-outs exactly after a pause");
         if (input.Kind == InputKind.Propose)
             Require(raft, mayWrite == IsAppended(effects), "take writes up to its limit, except during a transfer");
         else if (input.Kind == InputKind.ChangeMembership)
@@ -66,17 +65,21 @@ internal static class Duties
     public static InvariantViolationException Neglected(Raft raft, string duty) =>
         new("a server does its duties", $"{raft.Id} does not {duty}");
 
+    /// <summary>The server's own election time-out, in ticks.</summary>
+    public static long Timeout(this Raft raft) => raft.Options.ElectionTimeout.Ticks;
+
     public static bool HasUnflushedVote(Raft raft) =>
         raft.VotedFor != NodeId.None && raft.DurableHardState != new HardState(raft.Term, raft.VotedFor);
 
     private static bool MustReply(Raft raft, in Message request)
     {
+        var hearsAll = !raft.Options.CheckQuorum && !raft.KeepsEarlierPromise(raft.Now);
         var isDue = request.Kind switch
         {
             MessageKind.AppendEntries => true,
             MessageKind.InstallSnapshot => request.Term < raft.Term,
-            MessageKind.RequestVote => !raft.Options.CheckQuorum || request.RequestVote.IsTransfer,
-            MessageKind.PreVote => !raft.Options.CheckQuorum && !HasUnflushedVote(raft),
+            MessageKind.RequestVote => hearsAll || request.RequestVote.IsTransfer,
+            MessageKind.PreVote => hearsAll && !HasUnflushedVote(raft),
             MessageKind.ReadIndex => request.Term == raft.Term && raft.Role != Role.Leader,
             _ => false,
         };
@@ -146,9 +149,9 @@ internal static class Duties
         if (!IsAppended(effects))
             return;
         var responding = raft.Followers.Where(each => each is { Round: > 0, IsBlank: false, HasLostEntries: false }
-            && raft.Now - each.AnsweredAt < Timeout).Select(each => each.Id);
+            && raft.Now - each.AnsweredAt < raft.Timeout()).Select(each => each.Id);
         var promoted = raft.Configuration.Members.Where(member => member.Role == MemberRole.IncomingVoter);
-        var silent = raft.Followers.Where(each => raft.Now - each.AnsweredAt >= Timeout).Select(each => each.Id);
+        var silent = raft.Followers.Where(each => raft.Now - each.AnsweredAt >= raft.Timeout()).Select(each => each.Id);
         Require(raft, !promoted.Any(member => silent.Contains(member.Id)), "wait until a learner has caught up");
         var hasQuorum = new Electorate(raft.Configuration).IsQuorum(responding.Append(raft.Id).Contains);
         Require(raft, isAccepted == hasQuorum, "change its members exactly if a quorum responds");

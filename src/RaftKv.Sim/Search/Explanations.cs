@@ -6,8 +6,6 @@ namespace RaftKv.Sim.Search;
 /// <summary>Checks that a core tells its operator why the leadership changes, and nothing that is false.</summary>
 internal static class Explanations
 {
-    private const long Timeout = CoreSettings.ElectionTimeoutTicks;
-
     /// <summary>Checks the notices of one step.</summary>
     public static void Check(Raft raft, in Standing before, in Input input, ReadOnlySpan<Notice> notices)
     {
@@ -43,24 +41,24 @@ internal static class Explanations
 
     private static bool IsTrue(Notice notice, Raft raft, in Standing before, in Input input) => notice.Kind switch
     {
-        QuorumLost => notice.Value >= Timeout && notice.Value == raft.Now - raft.Rounds.ConfirmedAt,
+        QuorumLost => notice.Value >= raft.Timeout() && notice.Value == raft.Now - raft.Rounds.ConfirmedAt,
         HigherTerm => before.Role == Role.Leader && before.Successor == NodeId.None
             && notice.Peer == input.Message.From && notice.Value == raft.Term.Value,
         Transferred => before.Role == Role.Leader && notice.Peer != NodeId.None && notice.Peer == before.Successor,
         NoVoter => !raft.Configuration.IsVoter(raft.Id) && raft.Role == Role.Follower,
-        DiskHangs => notice.Value >= Timeout && notice.Peer == raft.Successor,
-        LeaderSilent => notice.Value >= Timeout && notice.Peer != NodeId.None && notice.Peer == before.Leader,
+        DiskHangs => notice.Value >= raft.Timeout() && notice.Peer == raft.Successor,
+        LeaderSilent => notice.Value >= raft.Timeout() && notice.Peer != NodeId.None && notice.Peer == before.Leader,
         ToldToStand => input.Message.Kind == MessageKind.TimeoutNow && notice.Peer == before.Leader,
         LeaderGone => notice.Peer != NodeId.None && notice.Peer == before.Leader,
         EntriesRemoved => notice.Value > before.Commit.Value && notice.Value <= before.Last.Value,
-        FollowerSilent => notice.Value >= Timeout && raft.Configuration.Find(notice.Peer) is not null,
-        FollowerNeedsSnapshot or FollowerLostData or FollowerReplicates => notice.Value < Timeout,
+        FollowerSilent => notice.Value >= raft.Timeout() && raft.Configuration.Find(notice.Peer) is not null,
+        FollowerNeedsSnapshot or FollowerLostData or FollowerReplicates => notice.Value < raft.Timeout(),
         _ => true,
     };
 
     private static NoticeKind ConditionOf(Progress follower, Raft leader)
     {
-        if (leader.Now - follower.AnsweredAt >= Timeout)
+        if (leader.Now - follower.AnsweredAt >= leader.Timeout())
             return FollowerSilent;
         if (follower.HasLostEntries || (follower.IsBlank && leader.Configuration.IsVoter(follower.Id)))
             return FollowerLostData;

@@ -5,8 +5,6 @@ namespace RaftKv.Sim.Search;
 /// <summary>Requires that one incarnation of a core ends each read and each transfer once, and on time.</summary>
 internal sealed class OpenCalls
 {
-    private const long Timeout = CoreSettings.ElectionTimeoutTicks;
-
     private int _reads;
     private int _transfers;
     private LogIndex? _matchOfSuccessor;
@@ -23,11 +21,11 @@ internal sealed class OpenCalls
             _transfers++;
         var match = raft.Successor == NodeId.None ? null : MatchOfSuccessor(raft);
         if (before.Successor == NodeId.None || match > _matchOfSuccessor)
-            _latestEnd = Math.Max(_latestEnd, raft.Now + (Timeout * raft.DiskStretch));
+            _latestEnd = Math.Max(_latestEnd, raft.Now + (raft.Timeout() * raft.DiskStretch));
         _matchOfSuccessor = match;
         if (before.Successor == NodeId.None)
         {
-            _earliestEnd = raft.Now + Timeout;
+            _earliestEnd = raft.Now + raft.Timeout();
             return;
         }
 

@@ -27,6 +27,9 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
         old => old with { HasLearner = false },
         old => old with { HasSmallLimits = false },
         old => old with { LeaseTakers = 0 },
+        old => old with { ShortTimeouts = 0 },
+        old => old with { TimeoutChangers = 0 },
+        old => old with { QuorumChangers = 0 },
         old => old with { PreVoters = CoreSettings.AllServers },
         old => old with { QuorumCheckers = CoreSettings.AllServers },
     ];

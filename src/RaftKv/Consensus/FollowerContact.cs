@@ -5,7 +5,7 @@ namespace RaftKv.Consensus;
 /// The rule: any message shows that a follower lives, but only timely progress keeps its leader in office. That is the
 /// response to a round, which counts from the round's start, or an advance of the data that the next round waits
 /// behind. So a leader stays on a narrow link, and leaves on a link that only delays. Reads and leases rely on none of
-/// this, but on <see cref="HeartbeatRounds"/>.
+/// this, but on <see cref="HeartbeatRounds"/> and on promises.
 /// </remarks>
 internal sealed class FollowerContact(Progress follower, RaftOptions options)
 {
@@ -18,11 +18,15 @@ internal sealed class FollowerContact(Progress follower, RaftOptions options)
     /// <summary>The time of the last sign of life of either kind.</summary>
     public long AnsweredAt => Math.Max(LastMessageAt, FollowedAt);
 
+    /// <summary>The end of the follower's promise for the leader's <see cref="Lease"/>.</summary>
+    public long PromisedUntil { get; set; } = long.MinValue;
+
     /// <summary>Starts again for a new leader.</summary>
     public void Restart(long now)
     {
         LastMessageAt = now;
         FollowedAt = long.MinValue;
+        PromisedUntil = long.MinValue;
     }
 
     /// <summary>Ends the follower's silence.</summary>

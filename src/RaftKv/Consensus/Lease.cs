@@ -4,18 +4,40 @@ namespace RaftKv.Consensus;
 /// While the lease holds, no other server can be elected, so the leader may answer reads alone (dissertation §6.4.1).
 /// </summary>
 /// <remarks>
-/// A voter that receives a round ignores vote requests for the next election time-out. So no other leader can be
-/// elected for an election time-out after the beginning of a round that a majority has answered. The lease is shorter
-/// than that, because the leader's clock may be slow and the others' clocks fast, up to the limit for clock drift.
+/// <para>
+/// A voter's response to a round may contain a promise: for that time after receiving the round, the voter neither
+/// votes nor stands for election. The round began before the voter received it, so the leader counts from its
+/// beginning. It also shortens the time, because its own clock may be slow and the voter's fast. The lease holds while
+/// the leader and the voters with a running promise are a quorum. Every election needs one of them.
+/// </para>
+/// <para>
+/// A running voter keeps its promise through CheckQuorum, because it promises at most its own election timeout. It
+/// stores that time before it first promises it. After a restart it waits for the stored time, whatever its options
+/// are then. So the leader assumes nothing about a voter's options or release: without a promise, a read takes a round.
+/// </para>
+/// <para>
+/// A promise ends early only if no lease relies on it: the leader itself stands again, it has given up its lease for a
+/// transfer, or a later leader has declared that it takes none.
+/// </para>
 /// </remarks>
-internal sealed class Lease(RaftOptions options)
+internal sealed class Lease(RaftOptions options, Func<NodeId, Progress?> followerOf)
 {
-    private readonly long _ticks =
-        (long)(options.ElectionTimeout.Ticks * (1 - options.ClockDriftBound) / (1 + options.ClockDriftBound));
+    /// <summary>The longest promise. A restart waits for it, even one that corrects a far too long timeout.</summary>
+    public static readonly TimeSpan LongestPromise = TimeSpan.FromSeconds(10);
+
+    private readonly double _safeShare = (1 - options.ClockDriftBound) / (1 + options.ClockDriftBound);
+
+    private readonly Func<NodeId, long> _promisedUntil = voter =>
+        voter == options.Id ? long.MaxValue : followerOf(voter)?.Contact.PromisedUntil ?? long.MinValue;
 
     private bool _isOffered;
 
-    /// <summary>Starts again for a new leader. Earlier confirmations do not count.</summary>
+    /// <summary>The promise that a server with these options gives, once it has stored it.</summary>
+    public static TimeSpan PromiseOf(RaftOptions options) => options.LeaseReads
+        ? TimeSpan.FromTicks(Math.Min(options.ElectionTimeout.Ticks, LongestPromise.Ticks))
+        : TimeSpan.Zero;
+
+    /// <summary>Starts again for a new leader.</summary>
     public void Restart() => _isOffered = options.LeaseReads;
 
     /// <summary>
@@ -24,7 +46,19 @@ internal sealed class Lease(RaftOptions options)
     /// </summary>
     public void GiveUp() => _isOffered = false;
 
+    /// <summary>Notes the promise in a response to the round that began at <paramref name="begunAt"/>.</summary>
+    public void Extend(Progress follower, in AppendReply reply, long begunAt)
+    {
+        var contact = follower.Contact;
+        var promise = Math.Min(reply.Promise.Ticks, LongestPromise.Ticks);
+        // A follower that has lost its data has forgotten its promises, too.
+        if (reply.IsBlank || follower.HasLostEntries)
+            contact.PromisedUntil = long.MinValue;
+        else if (promise > 0)
+            contact.PromisedUntil = Math.Max(contact.PromisedUntil, begunAt + (long)(promise * _safeShare));
+    }
+
     /// <summary>Whether the leader has the lease now.</summary>
-    public bool IsHeld(HeartbeatRounds rounds, long now) =>
-        _isOffered && rounds.Confirmed > 0 && now - rounds.ConfirmedAt < _ticks;
+    public bool IsHeld(Configuration configuration, long now) =>
+        _isOffered && now < configuration.Reached(_promisedUntil);
 }

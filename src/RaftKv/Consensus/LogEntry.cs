@@ -54,4 +54,7 @@ public sealed record RecoveredState(HardState HardState, SnapshotId Snapshot, IR
 
     /// <summary>The configuration that applied at <see cref="Snapshot"/>.</summary>
     public Configuration Configuration { get; init; } = Configuration.Empty;
+
+    /// <summary>The promises for read leases.</summary>
+    internal StoredPromises Promises { get; init; }
 }

@@ -54,6 +54,7 @@ public readonly record struct Message
     private readonly long _extra;
     private readonly long _total;
     private readonly bool _flag;
+    private readonly bool _isBlank;
     private readonly ReadOnlyMemory<LogEntry> _entries;
 
     // Pieces of snapshots are rare and large. Their own object keeps all other messages small.
@@ -89,8 +90,8 @@ public readonly record struct Message
     /// <summary>Wraps the response to entries.</summary>
     public Message(NodeId from, NodeId to, Term term, long number, in AppendReply body)
         : this(MessageKind.AppendReply, from, to, term, number) =>
-        (_flag, _index, _entryTerm, _extra, _total) =
-            (body.Accepted, body.Index, body.ConflictTerm, body.IsBlank ? 1 : 0, body.Round);
+        (_flag, _index, _entryTerm, _isBlank, _total, _extra) =
+            (body.Accepted, body.Index, body.ConflictTerm, body.IsBlank, body.Round, body.Promise.Ticks);
 
     /// <summary>Wraps a piece of a snapshot.</summary>
     public Message(NodeId from, NodeId to, Term term, long number, in InstallSnapshot body)
@@ -158,8 +159,9 @@ public readonly record struct Message
         : default;
 
     /// <summary>The body of an <see cref="MessageKind.AppendReply"/> message.</summary>
-    public AppendReply AppendReply =>
-        Is(MessageKind.AppendReply) ? new(_flag, _index, _entryTerm, _total, _extra == 1) : default;
+    public AppendReply AppendReply => Is(MessageKind.AppendReply)
+        ? new(_flag, _index, _entryTerm, _total, _isBlank) { Promise = TimeSpan.FromTicks(_extra) }
+        : default;
 
     /// <summary>The body of an <see cref="MessageKind.InstallSnapshot"/> message.</summary>
     public InstallSnapshot InstallSnapshot =>

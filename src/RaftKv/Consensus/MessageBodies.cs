@@ -93,6 +93,9 @@ public readonly record struct AppendEntries(
 public readonly record struct AppendReply(
     bool Accepted, LogIndex Index, Term ConflictTerm, long Round = 0, bool IsBlank = false)
 {
+    /// <summary>How long after the request the sender elects nobody else; see <see cref="Lease"/>.</summary>
+    internal TimeSpan Promise { get; init; }
+
     /// <inheritdoc/>
     public override string ToString() => Accepted
         ? $"has entries up to {Index}, round {Round}"

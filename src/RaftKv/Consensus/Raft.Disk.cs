@@ -49,7 +49,7 @@ public sealed partial class Raft
         BeginTransfer(successor.Id, NoCaller);
     }
 
-    /// <summary>Waits for another election time-out, because this server's own vote could not become durable.</summary>
+    /// <summary>Waits for another election time-out, because this server cannot vote for itself now.</summary>
     private void PostponeElection()
     {
         ForgetLeader();

@@ -21,7 +21,7 @@ public sealed partial class Raft
         Follow(message.From);
         var append = message.AppendEntries;
         if (append.TakesNoLease)
-            _termWithoutLease = Term;
+            FollowWithoutLease();
         // The leader's log contains every entry that is committed here, even if this log no longer does.
         if (append.PrevIndex > CommitIndex && !Log.Contains(append.PrevIndex, append.PrevTerm))
         {
@@ -79,5 +79,5 @@ public sealed partial class Raft
     }
 
     private void Reply(in Message request, long number, in AppendReply reply, long after) =>
-        Send(new Message(Id, request.From, Term, number, reply), after);
+        Send(new Message(Id, request.From, Term, number, reply with { Promise = PromiseToLeader }), after);
 }

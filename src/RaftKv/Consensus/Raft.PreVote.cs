@@ -68,11 +68,9 @@ public sealed partial class Raft
     /// </summary>
     private bool HearsLeader(in Message request, Progress? sender)
     {
-        if (!_options.CheckQuorum || (sender is not null && request.Kind == MessageKind.RequestVote
-            && request.RequestVote.IsTransfer))
+        if (sender is not null && request.Kind == MessageKind.RequestVote && request.RequestVote.IsTransfer)
             return false;
-        return Role == Role.Leader
-            || (request.From != _lastLeader && _now - _lastContact < _options.ElectionTimeout.Ticks
-                && !IsReplacingLeader);
+        var isLastLeader = Role != Role.Leader && request.From == _lastLeader;
+        return !isLastLeader && IgnoresCandidates(_now);
     }
 }

@@ -17,7 +17,7 @@ public sealed partial class Raft
     internal bool KnowsWhatIsCommitted => CommitIndex >= _firstOwnIndex;
 
     /// <summary>Whether this server leads, and believes that nobody else can be elected at this time.</summary>
-    internal bool HoldsLease(long now) => Role == Role.Leader && _lease.IsHeld(_rounds, now);
+    internal bool HoldsLease(long now) => Role == Role.Leader && _lease.IsHeld(Configuration, now);
 
     private void OnRead(long number, bool byLease)
     {
@@ -52,7 +52,7 @@ public sealed partial class Raft
 
     private void Read(NodeId from, long number, bool byLease)
     {
-        if (byLease && KnowsWhatIsCommitted && _lease.IsHeld(_rounds, _now))
+        if (byLease && KnowsWhatIsCommitted && _lease.IsHeld(Configuration, _now))
             Answer(from, number, CommitIndex, byLease: true);
         else
             _reads.Add(from, number);

@@ -161,6 +161,7 @@ public sealed partial class Raft
         // A follower that has lost its disk may have voted for another leader. Its response confirms no round.
         follower.Answered(reply.IsBlank || follower.HasLostEntries ? 0 : reply.Round, _now);
         ConfirmRounds();
+        _lease.Extend(follower, reply, _rounds.BegunAt(reply.Round));
         if (follower.State == ReplicationState.Snapshot)
             follower.SnapshotProgress.HeartbeatAnswered(message.Number, _now);
         if (reply.Accepted)

@@ -42,7 +42,7 @@ public sealed partial class Raft
         _roundOf = voter => voter == Id ? _rounds.Last : Follower(voter)?.Round ?? 0;
         _answeredAt = voter => Follower(voter)?.AnsweredAt ?? long.MinValue;
         _followedAt = voter => voter == Id ? _now : Follower(voter)?.Contact.FollowedAt ?? long.MinValue;
-        _lease = new Lease(options);
+        _lease = new Lease(options, Follower);
         // After a restart, assume a leader was heard just now: it may still hold a lease.
         _lastContact = now;
         // Start with new numbers, because responses to requests from before the restart may still arrive.
@@ -59,6 +59,7 @@ public sealed partial class Raft
         _durability = new Durability(Log.LastIndex, recovered.HardState);
         _pace = new SnapshotPace(options.SnapshotBytesPerSecond);
         EnterTerm(recovered.HardState.Term, recovered.HardState.VotedFor);
+        RecoverPromises(recovered.Promises);
         Role = Role.Follower;
         _electionTimer.Restart(_now);
         CheckInvariants();
@@ -234,7 +235,7 @@ public sealed partial class Raft
             ForgetLeader();
         else if (IsFlushingVote && Leader == NodeId.None)
             _electionTimer.Restart(_now);
-        else if (DiskHangs)
+        else if (DiskHangs || KeepsEarlierPromise(_now))
             PostponeElection();
         else if (_options.PreVote)
             StartPreElection();

@@ -45,8 +45,9 @@ public sealed record RaftOptions
     public bool CheckQuorum { get; init; } = true;
 
     /// <summary>
-    /// Whether this server, as the leader, may confirm reads by its lease. Set it on all voters and keep
-    /// <see cref="CheckQuorum"/> on everywhere: the lease relies on voters that ignore other candidates.
+    /// Whether this server, as the leader, may confirm reads by its lease, and whether it promises its leader to elect
+    /// nobody else meanwhile. A lease needs the promises of a majority, so set it on all voters. Only a replica stores
+    /// them: if your own program drives the core, each read takes a round. It needs <see cref="CheckQuorum"/>.
     /// </summary>
     public bool LeaseReads { get; init; }
 

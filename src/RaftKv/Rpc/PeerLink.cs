@@ -94,11 +94,16 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         {
             if (!_dialer.IsUsable)
                 return Count(isSent: false, 0);
-            // Older servers refuse the declaration, and a connection that is not ready may lead to one.
-            var frame = message.Kind == MessageKind.AppendEntries
-                && (!_dialer.IsReady || Version < ProtocolVersions.WithFastFailover)
-                ? MessageCodec.Write(_frames, WithoutDeclaration(message), group, stamp)
-                : MessageCodec.Write(_frames, message, group, stamp);
+            // Older servers refuse newer fields, and a connection that is not ready may lead to one.
+            var version = _dialer.IsReady ? Version : 0;
+            var frame = message.Kind switch
+            {
+                MessageKind.AppendEntries when version < ProtocolVersions.WithFastFailover =>
+                    MessageCodec.Write(_frames, WithoutDeclaration(message), group, stamp),
+                MessageKind.AppendReply when version < ProtocolVersions.WithPromises =>
+                    MessageCodec.Write(_frames, WithoutPromise(message), group, stamp),
+                _ => MessageCodec.Write(_frames, message, group, stamp),
+            };
             return Count(_dialer.Send(frame), frame.Length);
         }
         catch (FrameTooLargeException tooLarge)
@@ -152,6 +157,9 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _dialer.Dispose();
+
+    private static Message WithoutPromise(in Message message) => new(
+        message.From, message.To, message.Term, message.Number, message.AppendReply with { Promise = TimeSpan.Zero });
 
     private static Message WithoutDeclaration(in Message message) => new(
         message.From, message.To, message.Term, message.Number, message.AppendEntries with { TakesNoLease = false });

@@ -36,6 +36,9 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>The directory as the log and the snapshots use it.</summary>
     public DeferredDeletions Deletions { get; }
 
+    /// <summary>The promises of all groups for read leases.</summary>
+    public required PromiseFile Promises { get; init; }
+
     /// <summary>Whether the directory had the format of the first release when it was opened.</summary>
     public bool WasConverted { get; private set; }
 
@@ -257,6 +260,7 @@ internal sealed class NodeStorage : IDisposable
         }
 
         var stop = await StopFile.ReadAsync(open, names);
+        var promises = await PromiseFile.OpenAsync(open, names);
         var deletions = new DeferredDeletions(open);
         WriteAheadLog log;
         SortedDictionary<GroupId, LogReplay> groups;
@@ -273,7 +277,7 @@ internal sealed class NodeStorage : IDisposable
         }
 
         await FirstReleaseStorage.DeleteSnapshotsAsync(open, names);
-        var storage = new NodeStorage(open, deletions, options, log, groups, snapshots);
+        var storage = new NodeStorage(open, deletions, options, log, groups, snapshots) { Promises = promises };
         // A crash may have come between the deletion of a group and that of its snapshots.
         foreach (var deleted in snapshots.Keys.Where(id => !groups.ContainsKey(id)).Order().ToArray())
             await storage.DeleteSnapshotsAsync(deleted);

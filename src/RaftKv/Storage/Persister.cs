@@ -52,6 +52,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="StorageOptions.SegmentBytes"/>
     public int SegmentBytes => node.Options.SegmentBytes;
 
+    /// <inheritdoc cref="NodeStorage.Promises"/>
+    public PromiseFile Promises => node.Promises;
+
     /// <summary>The snapshot to which the durable log refers.</summary>
     public SnapshotId SnapshotInForce => log.Durable.Snapshot;
 

@@ -131,7 +131,8 @@ internal sealed partial class ScriptNode
 
     private (Raft Raft, StateWatch Watch) Start()
     {
-        var raft = new Raft(Options, Disk.Recover(), Draw, Now);
+        var promises = new StoredPromises(Earlier: default, Lease.PromiseOf(Options));
+        var raft = new Raft(Options, Disk.Recover() with { Promises = promises }, Draw, Now);
         var watch = new StateWatch(Transcript);
         watch.Look(raft);
         _handedOut = _applied = raft.AppliedIndex;

@@ -10,6 +10,7 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, CommittedLog committed)
 {
+    private readonly LeaderBeliefs _leaders = new(nodes);
     private readonly HashSet<(NodeId Candidate, NodeId Voter)> _preVotes = [];
 
     /// <summary>Each server that a leader has told to take over, with the term of its election.</summary>
@@ -60,6 +61,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
     public void Observe(NodeView node, Raft raft)
     {
         CheckDiskDelay(node, raft);
+        _leaders.Observe(node, raft);
         if (raft.Role == Role.Leader)
         {
             CheckLeases(raft);
@@ -142,7 +144,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
             _newestLeader = (leader.Term, leader.Id, leader.Options.LeaseReads);
         foreach (var former in nodes)
         {
-            if (former.Id != _newestLeader.Id && former.HoldsLease?.Invoke() == true)
+            if (former.Id != _newestLeader.Id && former.HoldsLease)
                 throw new InvariantViolationException("nobody is elected during a lease",
                     $"{former.Id}, leader of term {former.Term}, holds a lease, but {_newestLeader.Id} leads term "
                     + $"{_newestLeader.Term}");

@@ -87,8 +87,8 @@ internal sealed class ClusterChecks
     /// <summary>Checks a node that has recovered from its disk.</summary>
     /// <param name="raft">Its core.</param>
     /// <param name="state">The state of its state machine.</param>
-    /// <param name="holdsLease">See <see cref="NodeView.HoldsLease"/>.</param>
-    public void Started(Raft raft, in ReplicaState state, Func<bool>? holdsLease = null)
+    /// <param name="clock">See <see cref="NodeView.Clock"/>.</param>
+    public void Started(Raft raft, in ReplicaState state, Func<long?>? clock = null)
     {
         var node = _nodes[raft.Id];
         _beliefs.Started(node);
@@ -104,7 +104,8 @@ internal sealed class ClusterChecks
         node.Commit = raft.CommitIndex;
         node.Applied = LogIndex.Zero;
         _stateMachines.Restored(node, raft.Snapshot.Index, state);
-        node.HoldsLease = holdsLease;
+        node.Core = raft;
+        node.Clock = clock;
         Observe(raft);
     }
 

@@ -60,8 +60,19 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The start of the wait for the disk that the node reported in its last turn, by its clock.</summary>
     public long WaitsForDiskSince { get; set; }
 
-    /// <summary>Tells whether the node holds a lease now, by its own clock; null: its clock is unknown.</summary>
-    public Func<bool>? HoldsLease { get; set; }
+    /// <summary>The core of this incarnation.</summary>
+    public Raft? Core { get; set; }
+
+    /// <summary>Reads the core's clock. The result is null if the clock is unknown, or the node is down.</summary>
+    public Func<long?>? Clock { get; set; }
+
+    /// <summary>Whether the node holds a lease now.</summary>
+    public bool HoldsLease => Core is { Role: Role.Leader, Options.LeaseReads: true } && Clock?.Invoke() is { } now
+        && Core.HoldsLease(now);
+
+    /// <summary>Whether the node stands for election, or would answer any candidate now.</summary>
+    public bool WouldVote => Core is { IsBlank: false } && Clock?.Invoke() is { } now
+        && (Core.Role is Role.PreCandidate or Role.Candidate || !Core.IgnoresCandidates(now));
 
     /// <summary>The term of the entry at <paramref name="index"/>; 0 if the log is shorter.</summary>
     public Term TermAt(LogIndex index) => index.Value < _terms.Count ? _terms[(int)index.Value] : Term.Zero;

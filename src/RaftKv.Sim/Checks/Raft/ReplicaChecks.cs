@@ -16,7 +16,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     private Raft? _raft;
     private FlowLimits? _limits;
     private int _messages;
-    private Func<bool>? _holdsLease;
+    private Func<long?>? _clock;
     private (Role Role, Term Term, LogIndex Commit) _traced;
     private (Role, Term, LogIndex Commit, LogIndex Last, Term LastTerm, LogIndex Durable)? _shape;
     private NodeState? _shown;
@@ -35,7 +35,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
         };
         // After a power loss, the host's clock may begin anew.
         var loop = scheduler.Current;
-        _holdsLease = () => loop is { IsStopped: false } && server.Replica.HoldsLease;
+        _clock = () => loop is { IsStopped: false } && !server.Replica.IsStopped ? server.Replica.Clock : null;
         _limits = new FlowLimits(server);
         Started(server.Replica.Raft);
     }
@@ -45,7 +45,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         _raft = raft;
         Show(raft);
-        checks.Started(raft, state(), _holdsLease);
+        checks.Started(raft, state(), _clock);
         TurnEnded();
     }
 

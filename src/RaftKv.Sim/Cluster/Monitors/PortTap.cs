@@ -64,8 +64,13 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
             Fail($"has protocol {_told.Version}, but {remote} reports the parts of a message");
         if (IsFaulty || !MessageCodec.TryRead(frame.Body, out var message, out _))
             return;
-        var isTooNew = message.Kind == MessageKind.AppendEntries && message.AppendEntries.TakesNoLease;
-        if (isTooNew && _told.Version < ProtocolVersions.WithFastFailover)
+        var needed = message.Kind switch
+        {
+            MessageKind.AppendEntries when message.AppendEntries.TakesNoLease => ProtocolVersions.WithFastFailover,
+            MessageKind.AppendReply when message.AppendReply.Promise != TimeSpan.Zero => ProtocolVersions.WithPromises,
+            _ => 0,
+        };
+        if (_told.Version < needed)
             Fail($"has protocol {_told.Version}, but {remote} sends it {message}");
     }
 

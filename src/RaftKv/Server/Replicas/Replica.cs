@@ -93,8 +93,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <summary>How long the oldest write that is not durable yet has been waiting for the disk.</summary>
     public TimeSpan DiskDelay => TimeSpan.FromTicks(_raft.DiskDelay(Now()));
 
-    /// <summary>Whether the core holds a lease now.</summary>
-    internal bool HoldsLease => _raft.HoldsLease(Now());
+    /// <summary>The time that the core would get now.</summary>
+    internal long Clock => Now();
 
     /// <inheritdoc cref="IReplicaLoop.State"/>
     internal StateTracker State { get; } = new();

@@ -24,13 +24,26 @@ internal static class ReplicaStart
                 state = state with { Configuration = restore.Configuration };
             }
 
-            return new Replica<TResult>(
+            var promises = persister.Promises;
+            state = state with { Promises = await promises.RaiseAsync(Lease.PromiseOf(options.Raft)) };
+            var replica = new Replica<TResult>(
                 name, options, platform, machine, persister, state, memory, peers, observer, createOwner);
+            if (promises.IsTooLong)
+                replica.Background.Run(stop => LowerLaterAsync(promises, state.Promises.Earlier, platform.Time, stop));
+            return replica;
         }
         catch
         {
             persister.Dispose();
             throw;
         }
+    }
+
+    private static async Task LowerLaterAsync(
+        PromiseFile promises, TimeSpan earlier, TimeProvider time, CancellationToken stop)
+    {
+        // Twice the time, because a timer may fire a little early.
+        await Task.Delay(2 * earlier, time, stop);
+        await promises.LowerAsync();
     }
 }
