@@ -127,7 +127,7 @@ internal sealed class NodeOptions : IValidatableObject
     [Description("A leader without a quorum steps down, and nodes that hear a leader refuse to vote.")]
     public bool CheckQuorum { get; set; } = true;
 
-    [Description("Serve reads under a lease, which relies on clocks. Must be equal on all members; needs CheckQuorum.")]
+    [Description("Serve reads under a lease, which relies on clocks. Set it on all voters; needs CheckQuorum.")]
     public bool LeaseReads { get; set; }
 
     [Description("For LeaseReads: how much too fast or too slow a clock may run, in per cent.")]
@@ -142,12 +142,13 @@ internal sealed class NodeOptions : IValidatableObject
     [EnumDataType(typeof(KvStoreKind))]
     public KvStoreKind Store { get; set; } = KvStoreKind.HashMap;
 
-    [Description("Longest key in bytes. The leader's setting applies. The default does not limit etcd's "
-        + "clients.")]
+    [Description("Longest key that a client can write, in bytes. The leader's setting applies. The default does not "
+        + "limit etcd's clients.")]
     [Range(1, 64 * 1024)]
     public int MaxKeyBytes { get; set; } = 1024;
 
-    [Description("Longest value in bytes. The leader's setting applies. The default does not limit etcd's clients.")]
+    [Description("Longest value that a client can write, in bytes. The leader's setting applies. The default does not "
+        + "limit etcd's clients.")]
     [Range(1, 7 * 1024 * 1024)]
     public int MaxValueBytes { get; set; } = 1024 * 1024;
 

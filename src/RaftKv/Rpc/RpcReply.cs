@@ -9,9 +9,12 @@ internal sealed class RpcReply : IClientFlow
     /// <summary>The memory of a waiting request beside its bytes: the command, and the methods that wait.</summary>
     public const int ObjectsBytes = 2048;
 
+    private const int UncountedPollBytes = ObjectsBytes + 4096;
+
     private readonly ulong _correlation;
     private readonly int _memoryBytes;
     private RpcServerConnection? _connection;
+    private TaskCompletionSource? _pollEnded;
     private bool _isLongPoll;
     private bool _isQueued;
     private bool _isHeld;
@@ -88,7 +91,15 @@ internal sealed class RpcReply : IClientFlow
             return new CancellationToken(canceled: true);
         _isLongPoll = true;
         _connection!.LongPolls++;
-        return _connection.Closing;
+        var closing = _connection.Closing;
+        // The limit on requests in flight bounds the memory of short polls only.
+        if (_memoryBytes > UncountedPollBytes)
+        {
+            _pollEnded = new TaskCompletionSource();
+            _ = _connection.CountWhileAsync(_pollEnded.Task, _memoryBytes);
+        }
+
+        return closing;
     }
 
     /// <summary>Keeps the client waiting, however long the work takes.</summary>
@@ -150,6 +161,7 @@ internal sealed class RpcReply : IClientFlow
 
     private RpcServerConnection? Take()
     {
+        _pollEnded?.TrySetResult();
         var connection = _connection;
         _connection = null;
         if (_isLongPoll && connection is not null)

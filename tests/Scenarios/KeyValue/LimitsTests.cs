@@ -27,13 +27,17 @@ public sealed class LimitsTests
         { Of(new KvRequest(0, "k")), "operation 0 is unknown" },
         { Of(new KvRequest(KvOperation.Get, "k", "v"u8.ToArray())), "a Get has a value" },
         { Of(new KvRequest(KvOperation.Delete, "k", "v"u8.ToArray())), "a Delete has a value" },
-        { Of(KvRequest.CompareAndSwap("k", Bytes("123456"), default)), TooLong },
+        { Of(KvRequest.CompareAndSwap("k", Bytes("123456"), default)), null },
         { Of(KvRequest.CompareAndSwap("k", null, Bytes("123456"))), TooLong },
         { Of(KvRequest.CompareAndSwap("", null, default)), "the key is empty" },
         { Of(new KvRequest(KvOperation.Scan, "")), "a Scan has no range" },
         { Of(KvRequest.Scan(new() { Limit = -1 })), "the limit of a Scan is -1" },
-        { Of(KvRequest.Scan(new() { Prefix = "kkkkk" })), "the prefix has 5 bytes; the limit is 4" },
-        { Of(KvRequest.Scan(new() { To = "kkkkk" })), "the end has 5 bytes; the limit is 4" },
+        { Of(KvRequest.Scan(new() { Prefix = "kkkkk" })), null },
+        { Of(KvRequest.Scan(new() { From = "kkkkk", To = "kkkkl" })), null },
+        { Get("kkkkk"), null },
+        { Of(KvRequest.Delete("kkkkk")), null },
+        { Of(KvRequest.DeleteRange(new() { Prefix = "kkkkk" })), null },
+        { Of(KvRequest.CompareAndSwap("\0raftkv/users", null, Bytes("123456"))), null },
         { Of(new KvRequest(KvOperation.Transaction, "")), "a Transaction has no operations" },
         { Then(KvRequest.Get("k"), KvRequest.Get("k"), KvRequest.Get("k")), null },
         {
@@ -50,7 +54,7 @@ public sealed class LimitsTests
         { Then(KvRequest.Put("k", Bytes("123456"))), TooLong },
         { Then(KvRequest.Delete("")), "the key is empty" },
         { If(new KvCompare("", null)), "the key is empty" },
-        { If(new KvCompare("k", Bytes("123456"))), TooLong },
+        { If(new KvCompare("kkkkk", Bytes("123456"))), null },
         { Get("k", request: 0, first: 0), "the first unacknowledged request 0 is not between 1 and the request 0" },
         { Get("k", request: 2, first: 3), "the first unacknowledged request 3 is not between 1 and the request 2" },
         { Get("k", request: 3), null },
@@ -63,6 +67,22 @@ public sealed class LimitsTests
     [MemberData(nameof(Cases))]
     public void A_command_beyond_a_limit_is_rejected_before_it_is_proposed(KvCommand command, string? problem) =>
         Assert.Equal(problem, _small.Problem(command));
+
+    [Fact]
+    public void A_request_that_adds_nothing_still_has_a_bound()
+    {
+        var huge = new string('k', (10 * 1024 * 1024) + 1);
+        KvRequest[] requests =
+        [
+            KvRequest.Get(huge), KvRequest.Delete(huge), KvRequest.Scan(new() { Prefix = huge }),
+            KvRequest.Scan(new() { From = huge }), KvRequest.Scan(new() { To = huge }),
+            KvRequest.CompareAndSwap("k", Bytes(huge), default),
+        ];
+
+        Assert.All(
+            requests,
+            request => Assert.EndsWith("limit is 10485760", _small.Problem(request), StringComparison.Ordinal));
+    }
 
     [Fact]
     public void Messages_shorten_a_long_key()

@@ -35,10 +35,7 @@ internal static class RequestRules
         return parts.Length + compares.Length <= limits.MaxTransactionOperations && Depth(request) <= 16
             && bytes <= limits.MaxTransactionBytes && parts.All(part => IsValidPart(part, limits))
             && parts.All(part => part.Operation is not (KvOperation.CompareAndSwap or >= KvOperation.Compact))
-            && compares.All(compare => (compare.Expected?.Length ?? 0) <= limits.MaxValueBytes
-                && (compare.Range is { } range
-                    ? IsPlain(range) && Fits(range, limits)
-                    : Fits(compare.Key, limits)));
+            && compares.All(compare => compare.Range is { } range ? IsPlain(range) : compare.Key.Length > 0);
     }
 
     /// <summary>Whether a sharded store reads all its shards for a request.</summary>
@@ -83,17 +80,17 @@ internal static class RequestRules
     private static bool IsValidPart(KvRequest part, KvLimits limits) => part.Operation switch
     {
         KvOperation.Transaction => true,
-        KvOperation.Scan or KvOperation.Watch =>
-            part.Range is { Revision: >= 0, Limit: >= 0 } && Fits(part.Range, limits),
-        KvOperation.DeleteRange => IsPlain(part.Range!) && Fits(part.Range!, limits),
+        KvOperation.Scan or KvOperation.Watch => part.Range is { Revision: >= 0, Limit: >= 0 },
+        KvOperation.DeleteRange => IsPlain(part.Range!),
         KvOperation.Compact => part.Revision > 0,
         KvOperation.GrantLease => part.Time >= TimeSpan.FromMilliseconds(1) && part.Time.TotalSeconds <= 9e9
             && part.Lease >= 0,
         KvOperation.KeepLease or KvOperation.RevokeLease => part.Lease > 0,
         KvOperation.ReadLeases => part.Lease >= 0,
+        KvOperation.Get or KvOperation.Delete => part.Key.Length > 0 && part.Value.IsEmpty && HasOwnOptions(part),
+        KvOperation.CompareAndSwap when IsInternal(part.Key.Span) => HasOwnOptions(part),
         _ => Fits(part.Key, limits) && part.Value.Length <= limits.MaxValueBytes && part.Lease >= 0
-            && (part.Expected?.Length ?? 0) <= limits.MaxValueBytes && HasOwnOptions(part)
-            && (part.Operation is not (KvOperation.Get or KvOperation.Delete) || part.Value.IsEmpty),
+            && HasOwnOptions(part),
     };
 
     private static bool HasOwnOptions(KvRequest part) => part.Operation == KvOperation.Put
@@ -104,9 +101,6 @@ internal static class RequestRules
     private static bool IsPlain(KvScan range) => range is { Limit: 0, Revision: 0, CountOnly: false };
 
     private static bool Fits(KvKey key, KvLimits limits) => key.Length > 0 && key.Length <= limits.MaxKeyBytes;
-
-    private static bool Fits(KvScan range, KvLimits limits) => (OnlyKey(range)?.Length
-        ?? Math.Max(Math.Max(range.Prefix.Length, range.From.Length), range.To?.Length ?? 0)) <= limits.MaxKeyBytes;
 
     private static KvKey? OnlyKey(KvScan range) =>
         range is { Prefix.Length: 0, To.Span: [.. var key, 0] } && key.SequenceEqual(range.From.Span)

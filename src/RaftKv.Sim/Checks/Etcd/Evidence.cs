@@ -246,9 +246,8 @@ internal sealed class Evidence
 
     /// <summary>Whether a call has exceeded a limit that etcd does not have. It has changed nothing.</summary>
     private bool IsOverLimit(Exchange call) => call.Error == EtcdError.RequestTooLarge
-        && KeyCalls.PartsOf(call.Request).Any(part =>
-            ((part as PutRequest)?.Value ?? (part as Compare)?.Value)?.Length
-                > _configuration.Storage.Limits.MaxValueBytes);
+        && KeyCalls.PartsOf(call.Request).OfType<PutRequest>()
+            .Any(put => put.Value.Length > _configuration.Storage.Limits.MaxValueBytes);
 
     private void See(long revision, long ticks)
     {

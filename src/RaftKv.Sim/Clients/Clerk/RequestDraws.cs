@@ -201,7 +201,7 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         10 => KvRequest.Transact(new([Compare() with { Key = "", Range = Range() with { Limit = 1 } }], [], [])),
         11 => KvRequest.CompareAndSwap("\0raftkv/x", null, Value()),
         12 => KvRequest.Scan(new KvScan { Revision = -1 }),
-        _ => KvRequest.Scan(new KvScan { Prefix = new string('z', Limits.MaxKeyBytes + 1) }),
+        _ => KvRequest.Put(new string('z', Limits.MaxKeyBytes + 1), Value()),
     };
 
     /// <summary>The overload for text gets the values of an even length.</summary>

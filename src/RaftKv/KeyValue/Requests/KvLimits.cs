@@ -12,10 +12,10 @@ public sealed record KvLimits
     /// <summary>The default limits.</summary>
     public static KvLimits Default { get; } = new();
 
-    /// <summary>The longest key, in bytes. Default 1 KiB.</summary>
+    /// <summary>The longest key that a client can write, in bytes. Default 1 KiB.</summary>
     public int MaxKeyBytes { get; init; } = 1024;
 
-    /// <summary>The longest value in bytes. It also limits the result of an Append. Default 1 MiB.</summary>
+    /// <summary>The longest value that a client can write, in bytes, also by an Append. Default 1 MiB.</summary>
     public int MaxValueBytes { get; init; } = 1024 * 1024;
 
     /// <summary>The most items in the result of a Scan. Default 1,000.</summary>
