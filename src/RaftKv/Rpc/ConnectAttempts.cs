@@ -12,6 +12,7 @@ internal sealed class ConnectAttempts : IDisposable
     private const int OverdueTimeouts = 8;
 
     private readonly INetwork _network;
+    private readonly IEntropy _entropy;
     private readonly string _address;
     private readonly TimeSpan _timeout;
     private readonly Action<ConnectResult> _ended;
@@ -21,6 +22,8 @@ internal sealed class ConnectAttempts : IDisposable
     private CancellationTokenSource? _current;
     private CancellationTokenSource? _overdue;
     private ConnectResult _lateResult;
+    private bool _skipsNext;
+    private bool _isSkipping;
 
     /// <param name="platform">The clock and the network.</param>
     /// <param name="address">The server's address.</param>
@@ -29,6 +32,7 @@ internal sealed class ConnectAttempts : IDisposable
     public ConnectAttempts(NodePlatform platform, string address, TimeSpan timeout, Action<ConnectResult> ended)
     {
         _network = platform.Network;
+        _entropy = platform.Entropy;
         _address = address;
         _timeout = timeout;
         _ended = ended;
@@ -37,15 +41,25 @@ internal sealed class ConnectAttempts : IDisposable
         _overdueTimer = platform.Time.CreateIdleTimer(OnOverdueTimeout);
     }
 
+    /// <summary>
+    /// Whether the address may be a load balancer. Half of the overdue attempts then run alone for one more time-out.
+    /// If each connection took the same number of attempts, a round robin could always pass over the same servers.
+    /// </summary>
+    public bool MayBeBalanced { get; init; }
+
     /// <summary>Whether an attempt runs that has not timed out.</summary>
-    public bool IsConnecting => _current is not null;
+    public bool IsConnecting => _current is not null || _isSkipping;
 
     /// <summary>Begins an attempt. Do not call it while <see cref="IsConnecting"/>.</summary>
     public async void Begin()
     {
+        _currentTimer.FireIn(_timeout);
+        _isSkipping = _skipsNext && _overdue is not null;
+        _skipsNext = false;
+        if (_isSkipping)
+            return;
         using var attempt = new CancellationTokenSource();
         _current = attempt;
-        _currentTimer.FireIn(_timeout);
         var result = await _network.ConnectAsync(_address, attempt.Token);
         if (attempt == _current)
         {
@@ -81,9 +95,10 @@ internal sealed class ConnectAttempts : IDisposable
     private void OnTimeout()
     {
         var attempt = TakeCurrent();
-        if (_overdue is null)
+        if (_overdue is null && attempt is not null)
         {
             _overdue = attempt;
+            _skipsNext = MayBeBalanced && _entropy.Below(2) == 0;
             _overdueTimer.FireIn(_overdueTimeout.Current);
         }
         else
@@ -114,6 +129,7 @@ internal sealed class ConnectAttempts : IDisposable
     {
         var attempt = _current;
         _current = null;
+        _isSkipping = false;
         _currentTimer.Stop();
         return attempt;
     }

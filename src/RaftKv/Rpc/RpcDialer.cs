@@ -50,7 +50,10 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         _backoff = new Backoff(options.MinBackoff, options.MaxBackoff, platform.Entropy);
         _retryAt = platform.Time.GetTimestamp();
         var timeout = Deadline.Bounded(options.ConnectTimeout);
-        _attempts = new ConnectAttempts(platform, address, timeout, OnAttemptEnded);
+        _attempts = new ConnectAttempts(platform, address, timeout, OnAttemptEnded)
+        {
+            MayBeBalanced = self.Node == NodeId.None && expected == NodeId.None,
+        };
         _welcomeTimer = platform.Time.CreateIdleTimer(OnNoWelcome);
         _welcomeTimeout = new GrowingTimeout(timeout);
     }

@@ -28,4 +28,28 @@ public sealed class LoadBalancerTests
         Assert.Equal(new string('x', callers), await clerk.GetStringAsync("k"));
         await cluster.EndAsync(clerk);
     });
+
+    /// <summary>A slow connection has a second attempt beside it, which takes the balancer's next server.</summary>
+    [Fact]
+    public void Slow_connections_do_not_always_pass_over_the_leader() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 2);
+        await cluster.StartAsync();
+        var leaderLast = cluster.Servers.OrderBy(server => server == cluster.Leader)
+            .Select(server => cluster.AddressOf(server.Replica.Raft.Id.Value));
+        rig.World.Network.ConnectDelay = Rig.Ms(1_900);
+        await using var clerk = new Clerk(
+            rig.Platform with { Network = new BalancedNetwork(rig.Platform.Network, [.. leaderLast]) },
+            new ClerkOptions
+            {
+                ClusterId = SimCluster.ClusterId,
+                Endpoints = [BalancedNetwork.Address],
+                MaxBackoff = Rig.Ms(100),
+                OperationTimeout = TimeSpan.FromMinutes(1),
+            });
+
+        await clerk.PutAsync("k", "v");
+
+        Assert.Equal(1, cluster.Leader.StateMachine.KeyCount);
+    });
 }
