@@ -71,6 +71,24 @@ public sealed class SlowApplyingTests
         },
         hasOwnHosts: true);
 
+    [Fact]
+    public void A_slow_leader_tries_another_voter_after_one_whose_disk_hangs() => Run(
+        async (rig, cluster) =>
+        {
+            var slow = cluster.Leader;
+            var healthy = cluster.Servers.Last(server => server != slow);
+            using var hold = ApplyHold.On(slow.Replica);
+            cluster.HostOf(cluster.Follower).DiskFaults.FlushesHangUntilTicks = TimeSpan.TicksPerHour;
+            // The voter whose disk hangs always answers first.
+            var link = rig.World.Network.Link(cluster.HostOf(healthy).Index, cluster.HostOf(slow).Index);
+            link.Conditions = new() { LatencyLeast = Rig.Ms(20) };
+
+            _ = LabCluster.OnAsync(slow, () => slow.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask());
+
+            await rig.UntilAsync(() => healthy.Replica.Raft.Role == Role.Leader, _timeout * 10);
+        },
+        hasOwnHosts: true);
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

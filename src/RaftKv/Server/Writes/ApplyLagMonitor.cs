@@ -24,6 +24,9 @@ internal sealed class ApplyLagMonitor
     private readonly MemberChannels _channels;
     private readonly Func<bool> _beginsVersion;
     private readonly TimeSpan _limit;
+
+    /// <summary>The voters that have not taken over in time, perhaps because their disks hang.</summary>
+    private readonly HashSet<NodeId> _failedSuccessors = [];
     private Measurement? _measurement;
     private (long Timestamp, TimeSpan Pause) _lastHandOver;
 
@@ -95,8 +98,8 @@ internal sealed class ApplyLagMonitor
         // Each question opens a connection, so they get rarer while a long command runs on all members.
         else if (age >= _limit / 2 && age >= 2 * race.AskedAtAge)
         {
-            race.AskedAtAge = age;
             AskVoters(race);
+            race.AskedAtAge = age;
         }
     }
 
@@ -114,7 +117,13 @@ internal sealed class ApplyLagMonitor
 
     private void AskVoters(Race race)
     {
-        foreach (var voter in Raft.Configuration.Members.Where(IsOtherVoter))
+        var voters = Raft.Configuration.Members.Where(IsOtherVoter).ToList();
+        if (voters.TrueForAll(voter => _failedSuccessors.Contains(voter.Id)))
+            _failedSuccessors.Clear();
+        // The others get a head start of one question.
+        if (race.AskedAtAge == TimeSpan.Zero)
+            voters.RemoveAll(voter => _failedSuccessors.Contains(voter.Id));
+        foreach (var voter in voters)
             _replica.Background.Run(_ => AskAsync(voter, race));
     }
 
@@ -134,7 +143,15 @@ internal sealed class ApplyLagMonitor
         var pause = isRepeated ? 2 * _lastHandOver.Pause : FirstPauseInTimeouts * _limit;
         _lastHandOver = (_time.GetTimestamp(), pause < longest ? pause : longest);
         _replica.Notices.AppliesSlowly(successor, measurement.Index, AgeOf(measurement));
-        _ = _replica.TransferAsync(successor);
+        _replica.Background.Run(_ => TransferAsync(successor));
+    }
+
+    private async Task TransferAsync(NodeId successor)
+    {
+        if (await _replica.TransferAsync(successor) == TransferStatus.TimedOut)
+            _failedSuccessors.Add(successor);
+        else
+            _failedSuccessors.Clear();
     }
 
     /// <summary>An entry that the leader of a term had committed, but not applied, at a time.</summary>
