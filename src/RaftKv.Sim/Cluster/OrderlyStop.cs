@@ -32,7 +32,7 @@ internal sealed class OrderlyStop(SimWorld world, SimCluster cluster, SeedConfig
             stopped.Add((machine, first.Node));
         }
 
-        world.RunFor(configuration.ElectionTimeout * ToStop);
+        world.RunFor(cluster.LongestTimeout * ToStop);
         if (_calls.Count(call => !call.IsCompleted) is > 0 and var open)
             world.Fail(Leftovers.Property, $"{open} calls still wait although all nodes were told to stop");
         foreach (var call in _calls.Where(call => call.IsCompleted))

@@ -119,6 +119,11 @@ internal sealed class SimCluster
     /// <summary>The addresses that clients get.</summary>
     public IReadOnlyList<string> Addresses => [.. _machines.Where(one => one != Lent).Select(one => one.Address)];
 
+    /// <summary>The longest election time-out that a machine has at present.</summary>
+    public TimeSpan LongestTimeout => _configuration.VariesOptions
+        ? _machines.Max(machine => machine.Options.Replica.Raft.ElectionTimeout)
+        : _configuration.ElectionTimeout;
+
     /// <summary>The size of the snapshots on the machine that has the most.</summary>
     public long SnapshotBytes => _machines.Max(machine => machine.Disk.Volume.Files.Values
         .Where(file => file.Name.Contains("snapshot-", StringComparison.Ordinal)).Sum(file => file.Length));
@@ -154,6 +159,8 @@ internal sealed class SimCluster
         (_turnLengths ??= new(_world)).Add(machine);
         machine.Serving += (node, platform) =>
         {
+            if (_configuration.VariesOptions)
+                TraceOptions(node.Options);
             if (node.Shards is null)
                 ClerkAccess.Apply(node.Server, platform);
         };
@@ -281,9 +288,19 @@ internal sealed class SimCluster
         ServerStarted?.Invoke(host, node.Server, node.Options, platform);
     }
 
+    private void TraceOptions(KvServerOptions options) => _world.Scheduler.Record(
+        _world.Scheduler.Current, TraceKind.Fault, 0, 0, $"has the options {options.Replica}, {options.Rpc}");
+
     private KvServerOptions OptionsOf(Machine machine)
     {
         var options = ServerOptions.Of(_configuration, machine.Member, FirstStart.Refused, MemoryOf(machine));
+        if (_configuration.VariesOptions)
+        {
+            // Each start has a stream of its own, so its options are the same whenever somebody asks for them.
+            var start = Lanes.Cluster.OwnOptions[machine.Host.Index].Incident(machine.Host.Generation);
+            options = new OwnOptions(_configuration, _world.Decisions.Stream(start)).Draw(options);
+        }
+
         return Configure(options with { Versions = ProtocolVersions.Supported with { Newest = machine.Protocol } });
     }
 

@@ -49,7 +49,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
                 Disturb(leader, followers, refuses: true);
                 foreach (var follower in followers)
                     World.Network.Link(leader.Index, follower.Index).Refuses = true;
-                DemandWaiting(machine.Member.Id);
+                DemandWaiting(machine);
                 break;
             case 3:
                 // The followers forget that they have answered the leader, which still holds its lease.
@@ -58,7 +58,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
                 Later(_timeout * 2, () => cluster.Reconnect(leader));
                 break;
             default:
-                DemandWaiting(machine.Member.Id);
+                DemandWaiting(machine);
                 Kill(leader);
                 break;
         }
@@ -89,6 +89,8 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
 
     private void DemandSameLeader(string fault)
     {
+        if (!Everybody(raft => raft.Options.CheckQuorum))
+            return;
         var terms = cluster.Checks.LedTerms;
         Later(_timeout * 2, () =>
         {
@@ -98,11 +100,12 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
     }
 
     /// <summary>A leader that takes leases, or is too old to say that it takes none, must be waited for.</summary>
-    private void DemandWaiting(NodeId leader)
+    private void DemandWaiting(Machine machine)
     {
-        var (raft, terms) = (configuration.Raft, cluster.Checks.LedTerms);
-        var takesLeases = raft.LeaseReads && (raft.WithoutLeases >> leader.Value & 1) == 0;
-        if (!takesLeases && (raft.OlderServers >> leader.Value & 1) == 0)
+        var leader = machine.Member.Id;
+        var raft = machine.Options.Replica.Raft;
+        var terms = cluster.Checks.LedTerms;
+        if (!raft.LeaseReads && !cluster.KeepsOlderRelease(machine.Id))
             return;
         Later((_timeout - raft.HeartbeatInterval) / 2, () =>
         {
@@ -114,9 +117,10 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
     private void Kill(SimNode leader)
     {
         var terms = cluster.Checks.LedTerms;
+        var mayHurry = Everybody(raft => raft.Options.CheckQuorum);
         leader.Crash(isPowerLoss: false);
         Later(_timeout * 2, leader.Start);
-        if (configuration.Raft.LeaseReads || configuration.Raft.OlderServers != 0)
+        if (!mayHurry || configuration.Raft.LeaseReads || configuration.Raft.OlderServers != 0)
             return;
         // No election time-out has ended by then. A split vote needs one, so a candidate is enough.
         Later(_timeout / 2, () =>

@@ -45,6 +45,7 @@ internal sealed class SeedFaults
                 // An operator's machine may run no node, whose restart would repair the disk.
                 RepairAfter = configuration.Operator is null ? TimeSpan.Zero : TimeSpan.FromSeconds(1),
             },
+            new StartFaults(world, cluster, configuration),
             new DiskHangFaults(world, cluster, configuration),
             new DiskLossFaults(world, cluster, configuration),
             new HeldFileFaults(world, cluster, configuration),

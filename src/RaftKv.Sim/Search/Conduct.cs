@@ -122,7 +122,10 @@ internal sealed class Conduct
     /// </summary>
     private bool IsRightReply(in OutboundMessage outbound, in AppendEntries append)
     {
-        var reply = outbound.Message.AppendReply;
+        var reply = outbound.Message.AppendReply with { Promise = TimeSpan.Zero };
+        var promises = _raft.Options.LeaseReads && !append.TakesNoLease;
+        if (outbound.Message.AppendReply.Promise.Ticks != (promises ? Timeout : 0))
+            return false;
         var log = _raft.Log;
         if (append.PrevIndex < log.BaseIndex || log.Contains(append.PrevIndex, append.PrevTerm))
         {

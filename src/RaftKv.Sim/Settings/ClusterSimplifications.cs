@@ -20,6 +20,7 @@ internal static class ClusterSimplifications
         old => old with { ClusterFaults = old.ClusterFaults with { SpareDiskBytes = 0 } },
         Workload(old => old with { ReadProbeEvery = default }),
         Workload(old => old with { IdleEvery = default }),
+        old => old with { VariesOptions = false },
         Raft(old => old with { LowPriority = 0 }),
         Raft(old => old with { PreVoters = -1, QuorumCheckers = -1 }),
         Raft(old => old with { LeaseReads = false }),

@@ -46,6 +46,15 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Mean time between <see cref="Sim.Faults.HeldFileFaults"/>; zero: the disks are not Windows'.</summary>
     public TimeSpan HeldFileEvery { get; init; }
 
+    /// <summary>Whether each start of a server draws its <see cref="Cluster.OwnOptions"/>.</summary>
+    public bool VariesOptions { get; init; }
+
+    /// <summary>Whether the seed has <see cref="Sim.Faults.StartFaults"/>.</summary>
+    public bool FailsStarts { get; init; }
+
+    /// <summary>Whether a <see cref="Cluster.RecoveryUnderLoad"/> follows the faults.</summary>
+    public bool RecoversUnderLoad { get; init; }
+
     /// <summary>Whether the run checks what servers believe and keep, and how fast they recover.</summary>
     public bool ChecksState { get; init; }
 

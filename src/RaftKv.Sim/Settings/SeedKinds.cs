@@ -39,7 +39,8 @@ internal static class SeedKinds
         var hostsClass = kind >= SeedKind.General ? choose.Choose("class", SeedsPerClass) == 0 : choices.HostsClass;
         if (hostsClass && choices.Faults.AimsAtPairs.Contains(true))
             choices = choices with { Faults = choices.Faults with { AimsAtPairs = FaultChoices.MostSeeds } };
-        return (choices with { Kind = kind, HostsClass = hostsClass, TestsServers = true }).Draw(choose);
+        var seed = (choices with { Kind = kind, HostsClass = hostsClass, TestsServers = true }).Draw(choose);
+        return DrawRestarts(seed, choose);
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>
@@ -70,6 +71,20 @@ internal static class SeedKinds
             SeedChoices.General(choose) with { Faults = FaultChoices.All with { ConnectsSlowly = [true] } },
         _ => SeedChoices.General(choose),
     };
+
+    /// <summary>Draws what a server meets when it comes back.</summary>
+    private static SeedConfiguration DrawRestarts(SeedConfiguration seed, IDecisions choose)
+    {
+        var aimsAtLeases = seed.Kind is SeedKind.ReadLeases or SeedKind.Refusals;
+        var mayFailStarts = seed is { Operator: null, ClusterFaults.RepairsBareMajority: false }
+            && seed.Faults is not { CrashEvery.Ticks: 0, DiskErrorEvery.Ticks: 0 };
+        return seed with
+        {
+            VariesOptions = choose.Choose("own options", aimsAtLeases ? 2 : 4) == 0,
+            FailsStarts = mayFailStarts && Often(choose, "errors in starts"),
+            RecoversUnderLoad = seed.Operator is null && Often(choose, "recovery under load"),
+        };
+    }
 
     /// <summary>
     /// Small files, and a snapshot after every few entries. Each fault leaves a follower behind the leader's log, and

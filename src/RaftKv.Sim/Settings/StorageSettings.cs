@@ -42,6 +42,7 @@ internal sealed record StorageSettings
             MaxHistoryBytes = MaxHistoryBytes,
             Limits = Limits with
             {
+                MaxKeyBytes = Math.Max(1, Limits.MaxKeyBytes - 1),
                 MaxValueBytes = 40,
                 MaxTransactionBytes = 100,
                 MaxScanItems = 2,

@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Checks;
 /// Looks at the watches that wait in the servers. Under faults, a client cannot tell a server that has forgotten its
 /// watch from a slow network.
 /// </summary>
-internal sealed class WaitingRequests(SimWorld world, TimeSpan electionTimeout)
+internal sealed class WaitingRequests(SimWorld world)
 {
     public const string InTime = "a watch gets its event in time";
 
@@ -30,7 +30,7 @@ internal sealed class WaitingRequests(SimWorld world, TimeSpan electionTimeout)
             if (server.Replica.Raft.Leader != NodeId.None || host.IsPaused || !waiting.NeedsLeader)
                 _withoutLeaderSince.Remove(waiting);
             else if (!_withoutLeaderSince.TryAdd(waiting, world.Now)
-                && world.Now - _withoutLeaderSince[waiting] > electionTimeout * 2)
+                && world.Now - _withoutLeaderSince[waiting] > server.Replica.Raft.Options.ElectionTimeout * 2)
                 Fail(waiting, "although it has had no leader for two election time-outs");
         }
 

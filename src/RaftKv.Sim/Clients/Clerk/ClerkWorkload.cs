@@ -39,7 +39,7 @@ internal sealed class ClerkWorkload : IWorkload
         _cluster = cluster;
         _configuration = configuration;
         _deadlines = new Deadlines(_world, cluster, configuration);
-        _watches = new WaitingRequests(_world, configuration.ElectionTimeout);
+        _watches = new WaitingRequests(_world);
         if (configuration.Operations is { } settings)
         {
             cluster.Configure = options => settings.Configure(options, configuration);
