@@ -23,7 +23,7 @@ public sealed partial class Raft
         var wanted = Lease.PromiseOf(_options);
         _promise = wanted < stored.Durable ? wanted : stored.Durable;
         // In term 0, this server has never answered a leader.
-        if (Term > Term.Zero)
+        if (Term > Term.Zero && stored.Earlier > TimeSpan.Zero)
             _earlierPromiseEnd = _now + stored.Earlier.Ticks;
     }
 
