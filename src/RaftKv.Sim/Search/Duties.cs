@@ -59,7 +59,7 @@ internal static class Duties
         for (var at = 0; at < raft.Followers.Count; at++)
         {
             var follower = raft.Followers[at];
-            Require(raft, follower.IsBlank || HasAppendFor(follower.Id, effects), "send a heartbeat to each follower");
+            Require(raft, HasAppendFor(follower.Id, effects), "send a heartbeat to each follower");
         }
     }
 

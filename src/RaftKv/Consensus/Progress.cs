@@ -26,6 +26,7 @@ public sealed class Progress
     // Ignore rejections of requests with smaller numbers. These requests were sent before the current state began, or
     // before a later request that was accepted.
     private long _firstRelevantNumber;
+    private long _firstNumberAfterLoss;
     private readonly CatchUp _catchUp = new();
 
     internal Progress(NodeId id, RaftOptions options)
@@ -50,9 +51,12 @@ public sealed class Progress
 
     /// <summary>
     /// Whether the follower had no configuration in its last response. A voter always has one, so such a voter has lost
-    /// its disk. It must be removed and added again with a new id.
+    /// its disk. Unless that comes back, the voter must be removed and added again with a new id.
     /// </summary>
     public bool IsBlank { get; private set; }
+
+    /// <summary>The last round that the leader had begun when it learned that the follower is blank.</summary>
+    internal long BlankSinceRound { get; private set; }
 
     /// <summary>
     /// Whether the follower lacks entries that it has acknowledged to this leader. Its directory was wiped and founded
@@ -105,6 +109,19 @@ public sealed class Progress
         Probe(lastIndex.Next, firstNumber);
     }
 
+    /// <summary>Treats a learner that has lost its log as a new one.</summary>
+    internal void ForgetLog(LogIndex lastIndex, long firstNumber, long now)
+    {
+        Match = LogIndex.Zero;
+        HasLostEntries = false;
+        _firstNumberAfterLoss = firstNumber;
+        _catchUp.Restart(lastIndex, now);
+        Probe(lastIndex.Next, firstNumber);
+    }
+
+    /// <summary>Whether a request is from before <see cref="ForgetLog"/>, so that its answer says nothing.</summary>
+    internal bool IsOfLostLog(long number) => number < _firstNumberAfterLoss;
+
     internal void Answered(long round, long now)
     {
         Round = Math.Max(Round, round);
@@ -155,13 +172,23 @@ public sealed class Progress
     /// the last index at which the logs may still match. If the logs were already known to match, a request was lost
     /// and everything after the match is sent again.
     /// </summary>
-    internal void Rejected(long number, LogIndex agreement, bool isBlank, long firstNumber)
+    internal void Rejected(long number, LogIndex agreement, bool isBlank, long lastRound, long firstNumber)
     {
         if (number < _firstRelevantNumber)
             return;
+        var wasBlank = IsBlank;
         IsBlank = isBlank;
+        if (isBlank && !wasBlank)
+            BlankSinceRound = lastRound;
         if (State == ReplicationState.Snapshot)
             return;
+        // The follower has a directory again. A probe after its match shows whether that is an old copy.
+        if (wasBlank && !isBlank)
+        {
+            Probe(Match > LogIndex.Zero ? Match.Next : agreement.Next, firstNumber);
+            return;
+        }
+
         // This probe was sent after the follower had acknowledged the entry that it now lacks. Another probe would
         // fail in the same way, so only heartbeats repeat it.
         if (State == ReplicationState.Probe && Match > LogIndex.Zero && Next == Match.Next && !isBlank)

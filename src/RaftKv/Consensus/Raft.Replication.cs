@@ -81,10 +81,16 @@ public sealed partial class Raft
         _isPaced = false;
         foreach (var follower in _followers)
         {
-            // This voter has lost its log and its votes. With new entries, it could vote again in a term in which it
-            // has already voted. Its removal changes nothing until it is committed: others may still count its vote.
-            if (follower.IsBlank && (follower.IsRemoved || _configurations.IsVoter(follower.Id, CommitIndex)))
+            if (follower.IsBlank && !MayFill(follower))
+            {
+                // An empty log rejects this heartbeat. Its answer tells when the follower has its directory back.
+                if (_heartbeatDue)
+                    SendAppend(follower.Id, ++_lastNumber, Log.LastIndex, Log.LastTerm, default);
                 continue;
+            }
+
+            if (follower.IsBlank && follower.Match > LogIndex.Zero)
+                follower.ForgetLog(Log.LastIndex, _lastNumber + 1, _now);
             if (follower.State != ReplicationState.Snapshot && follower.Next <= Log.BaseIndex)
                 follower.SendSnapshot(Snapshot, _configurations.At(Snapshot.Index), _lastNumber + 1);
             switch (follower.State)
@@ -102,6 +108,17 @@ public sealed partial class Raft
         }
 
         _heartbeatDue = false;
+    }
+
+    /// <summary>Whether a follower without data may get the log.</summary>
+    private bool MayFill(Progress blank)
+    {
+        // A voter has lost its log and its votes. With new entries, it could vote again in a term in which it has
+        // already voted. Its removal changes nothing until it is committed: others may still count its vote.
+        if (blank.IsRemoved || _configurations.IsVoter(blank.Id, CommitIndex))
+            return false;
+        // A later leader may have promoted a learner before its loss. A round from after the loss rules that out.
+        return blank.Match == LogIndex.Zero || _rounds.Confirmed > blank.BlankSinceRound;
     }
 
     private void SendProbe(Progress follower)
@@ -170,7 +187,7 @@ public sealed partial class Raft
         }
 
         var agreement = Log.LastWithTermAtMost(reply.Index, reply.ConflictTerm);
-        follower.Rejected(message.Number, agreement, reply.IsBlank, _lastNumber + 1);
+        follower.Rejected(message.Number, agreement, reply.IsBlank, _rounds.Last, _lastNumber + 1);
     }
 
     private void Accepted(Progress follower, long number, LogIndex index)
@@ -181,6 +198,8 @@ public sealed partial class Raft
             return;
         }
 
+        if (follower.IsOfLostLog(number))
+            return;
         var advances = index > follower.Match;
         follower.Accepted(number, index, Log.BaseIndex, _lastNumber + 1);
         if (advances)

@@ -1,0 +1,107 @@
+using RaftKv.Consensus;
+using Xunit;
+using static RaftKv.Consensus.MemberChangeKind;
+using static RaftKv.Scenarios.Consensus.TestServer;
+
+namespace RaftKv.Scenarios.Consensus;
+
+/// <summary>A follower starts with an empty directory, while its leader stays the same.</summary>
+public sealed class LostDirectoryScenarios
+{
+    [Theory]
+    [InlineData(false, false)]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    public void A_voter_follows_again_when_its_volume_is_back(bool missesWrites, bool hasNewLeader)
+    {
+        var cluster = TestCluster.Founded(size: 3);
+        cluster.Propose(1, "x");
+        var withVolume = cluster[3];
+        cluster.Replace(3, new TestServer(3, 0));
+        var leader = hasNewLeader ? 2 : 1;
+        if (hasNewLeader)
+            cluster.Elect(leader);
+        Beat(cluster, leader);
+        if (missesWrites)
+            cluster.Propose(leader, "y");
+        Assert.True(cluster[leader].Raft.DescribeFollowers()[^1].HasLostData);
+
+        cluster.Replace(3, withVolume);
+        cluster.Heartbeat(leader);
+
+        Assert.False(cluster[leader].Raft.DescribeFollowers()[^1].HasLostData);
+        Assert.Equal(cluster[leader].Terms(), cluster[3].Terms());
+    }
+
+    [Fact]
+    public void An_old_copy_is_reported_after_an_empty_start()
+    {
+        var cluster = TestCluster.Founded(size: 3);
+        var copy = RecoveredState.Fresh with { Entries = [cluster[3].Raft.Log[new LogIndex(1)]] };
+        cluster.Propose(1, "x");
+        cluster.Replace(3, new TestServer(3, 0));
+        Beat(cluster);
+
+        cluster.Replace(3, new TestServer(3, 0, copy));
+        Beat(cluster);
+
+        Assert.True(cluster[1].Raft.DescribeFollowers()[^1].HasLostData);
+        Assert.Equal(new LogIndex(1), cluster[3].Raft.LastIndex);
+    }
+
+    [Fact]
+    public void A_wiped_learner_catches_up()
+    {
+        var cluster = WithLearner();
+
+        cluster.Replace(4, new TestServer(4, 0));
+        Beat(cluster);
+
+        Assert.Equal(cluster[1].Terms(), cluster[4].Terms());
+    }
+
+    /// <summary>A later leader may have made it a voter.</summary>
+    [Fact]
+    public void A_leader_that_no_quorum_answers_gives_a_wiped_learner_no_entries()
+    {
+        var cluster = WithLearner();
+        cluster.Isolate(2, 3);
+
+        cluster.Replace(4, new TestServer(4, 0));
+        Beat(cluster);
+
+        Assert.True(cluster[4].Raft.IsBlank);
+    }
+
+    [Fact]
+    public void A_late_acknowledgement_from_the_lost_directory_does_not_count()
+    {
+        var cluster = WithLearner();
+        cluster[1].Elapse();
+        cluster[4].Receive(cluster[1].Take().Last(message => message.To == Id(4)));
+        var late = Assert.Single(cluster[4].Take());
+        cluster.Replace(4, new TestServer(4, 0));
+        cluster.Lose = message => message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty;
+        cluster.Heartbeat(1);
+        cluster.Heartbeat(1);
+
+        cluster[1].Receive(late);
+
+        Assert.Equal(LogIndex.Zero, cluster[1].Raft.Followers[^1].Match);
+    }
+
+    private static TestCluster WithLearner()
+    {
+        var cluster = TestCluster.Founded(size: 3, spare: 1);
+        cluster.Change(1, (AddLearner, 4));
+        cluster.Propose(1, "x");
+        Beat(cluster);
+        return cluster;
+    }
+
+    private static void Beat(TestCluster cluster, int leader = 1)
+    {
+        for (var beat = 0; beat < 3; beat++)
+            cluster.Heartbeat(leader);
+    }
+}
