@@ -209,7 +209,7 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
             Configure(node, _flags[node], isObserved: false);
             node.Start(0, joins: false, []);
             if (node == founder)
-                site.World.Sleep(BlankServer.TimeToListen(node.Options));
+                site.World.Sleep(BlankMember.TimeToListen(node.Options));
         }
 
         site.World.Await($"the decision of {founder.Address}", () => founder.Files.Names.Count > 0);
@@ -225,7 +225,7 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         if (mustExit)
             site.World.Await($"the exit of {node.Address}", () => refusal is not null || TakesPart());
         else
-            site.World.Sleep(BlankServer.TimeToListen(node.Options) * 2);
+            site.World.Sleep(BlankMember.TimeToListen(node.Options) * 2);
         Promise.LostData.Require(
             refusal is null or MissingStorageException && !TakesPart(), $"{node.Address} returns without its data");
         node.Stop();
@@ -239,7 +239,7 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         var all = site.Cluster.AllNodes;
         site.InAnyOrder(all, each => each.Stop());
         Start(node, _flags[node]);
-        site.World.Sleep(BlankServer.TimeToListen(node.Options) * 3);
+        site.World.Sleep(BlankMember.TimeToListen(node.Options) * 3);
         Promise.LostData.Require(!NewStorage.HasData(node.Files.Names), $"{node.Address} founds without a majority");
         node.Stop();
         site.InAnyOrder(all.Where(each => each != node), other => Start(other, _flags[other]));

@@ -25,8 +25,11 @@ internal sealed record ClusterLife(ulong Founding, ulong Incarnation)
     }
 
     /// <summary>Whether a server certainly belongs to another cluster, or to another life of this one.</summary>
-    public bool IsForeign(ServerStatus server) =>
-        Differ(Founding, server.Configuration.Founding) || Differ(Incarnation, server.Incarnation);
+    public bool IsForeign(ServerStatus server) => !MayBe(server.Configuration.Founding, server.Incarnation);
+
+    /// <summary>Whether nothing proves that these ids are those of another cluster.</summary>
+    public bool MayBe(ulong founding, ulong incarnation) =>
+        !Differ(Founding, founding) && !Differ(Incarnation, incarnation);
 
     private static bool Differ(ulong one, ulong other) => one != 0 && other != 0 && one != other;
 }

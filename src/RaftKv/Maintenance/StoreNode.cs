@@ -57,6 +57,7 @@ internal sealed partial class StoreNode(
         server.Replica.Failed += options.Failed;
         if (plan is not null)
             server.Node.MayEnterLate = new LateFounder(server.Node, server.Replica, options.Server, plan).MayHear;
+        JoiningNode.Guard(server.Node, server.Replica, options, log);
         server.Node.Health.Configured = options.Members;
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
         server.Node.HasEtcdApi = options.HasEtcdPort || server.Node.Health.HasEtcdFlags;

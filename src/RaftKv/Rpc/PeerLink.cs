@@ -23,6 +23,9 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     private readonly NodeId _peer;
     private readonly TimeProvider _time;
     private readonly TimeSpan _shortestPause;
+    private readonly TimeSpan _longestPause;
+    private readonly Func<bool> _isNeeded;
+    private ITimer? _redial;
     private long? _lostAt;
     private int _quickDials;
     private bool _hasLoggedTooLarge;
@@ -39,6 +42,8 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         _frames = new FrameWriter(options.MaxBodyBytes);
         _logger = platform.Logging.CreateLogger<PeerLink>();
         (_peer, _time, _shortestPause) = (peer, platform.Time, options.MinBackoff);
+        _longestPause = options.MaxBackoff;
+        _isNeeded = () => self.NeedsServer(peer, address);
     }
 
     /// <summary>Says whether the peer is a leader. Then a closed connection is opened again at once.</summary>
@@ -145,6 +150,8 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     /// <inheritdoc/>
     public void Lost(in RpcResult failure)
     {
+        _redial ??= _time.CreateIdleTimer(Redial);
+        _redial.FireIn(_longestPause);
         // A peer that closes each connection at once must not make this server spin.
         if (failure.Outcome == RpcOutcome.ConnectionLost
             && (_lostAt is not { } before || _time.GetElapsedTime(before) >= _shortestPause))
@@ -156,7 +163,11 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => _dialer.Dispose();
+    public void Dispose()
+    {
+        _dialer.Dispose();
+        _redial?.Dispose();
+    }
 
     private static Message WithoutPromise(in Message message) => new(
         message.From, message.To, message.Term, message.Number, message.AppendReply with { Promise = TimeSpan.Zero });
@@ -171,6 +182,16 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         else
             Traffic?.SendFailures += 1;
         return isSent;
+    }
+
+    /// <summary>
+    /// Dials without a message. A peer that has lost its data listens for its cluster only briefly, and cannot know how
+    /// rare this server's heartbeats are.
+    /// </summary>
+    private void Redial()
+    {
+        if (_isNeeded())
+            _dialer.DialNow();
     }
 
     private void DialQuickly()

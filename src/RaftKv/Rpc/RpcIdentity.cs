@@ -50,6 +50,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>Says why another server of this cluster is refused; <see langword="null"/> if it is not.</summary>
     public Func<Hello, string?> WhyRefuseServer { get; init; } = static _ => null;
 
+    /// <summary>Says whether to keep dialling a server at an address while it is unreachable.</summary>
+    public Func<NodeId, string, bool> NeedsServer { get; init; } = static (_, _) => false;
+
     /// <summary>
     /// Creates the hello for the server <paramref name="expected"/>, or for any server with <see cref="NodeId.None"/>.
     /// </summary>

@@ -55,6 +55,9 @@ internal sealed class RpcServer : IDisposable
     /// <summary>Whether a server is a member of the cluster, as far as this server knows.</summary>
     internal Func<NodeId, bool> IsMember { get; init; } = static _ => false;
 
+    /// <summary>Called with the hello of each other server, before it is welcomed or refused.</summary>
+    internal Action<Hello> Greeted { get; init; } = static _ => { };
+
     /// <summary>Called after this server has refused another server's connection.</summary>
     internal Action<RefusedServer> Refused { get; init; } = static _ => { };
 

@@ -55,6 +55,9 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// <summary>Whether the peer says that it is a member of the cluster.</summary>
     public bool IsMember => _peer is { From.Value: > 0 } peer && _server.IsMember(peer.From);
 
+    /// <summary>The address that a welcomed server has given; otherwise <see langword="null"/>.</summary>
+    public string? ServerAddress => Kind == DiallerKind.Server ? _peer!.Address : null;
+
     /// <summary>The time of the last activity, see <see cref="AcceptedConnections.NextActivity"/>.</summary>
     public long LastActivity { get; private set; }
 
@@ -270,6 +273,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     {
         if (!Hello.TryRead(frame.Body, out var hello, out var error))
             return error;
+        if (hello.From != NodeId.None && _connection.MayBeServer)
+            _server.Greeted(hello);
         var refused = hello.From != NodeId.None && !_connection.MayBeServer
             ? new Refusal($"{hello.From} has no certificate of a member, so it may act as a client only")
             : (_server.Self with { Founding = _server.Founding() }).WhyRefuse(hello);

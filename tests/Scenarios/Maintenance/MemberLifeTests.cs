@@ -19,7 +19,7 @@ public sealed class MemberLifeTests
     public void A_lone_founder_says_why_it_waits_and_the_second_only_listens() => Rig.Run(async rig =>
     {
         var lab = new LabCluster(rig, 3);
-        var toListen = BlankServer.TimeToListen(lab.MemberOptionsOf(1, _timeout));
+        var toListen = BlankMember.TimeToListen(lab.MemberOptionsOf(1, _timeout));
         var first = StartAsync(lab, 1);
         await rig.SleepAsync(toListen * 3);
         Assert.Contains("majority", $"{Assert.Single(rig.Lines)}");
@@ -39,7 +39,7 @@ public sealed class MemberLifeTests
         {
             var lab = new LabCluster(rig, 3);
             Task[] two = [Start(2), Start(3)];
-            await rig.SleepAsync(BlankServer.TimeToListen(lab.MemberOptionsOf(1, _timeout)) * 4);
+            await rig.SleepAsync(BlankMember.TimeToListen(lab.MemberOptionsOf(1, _timeout)) * 4);
 
             Assert.Equal(waitsForAll, !two.Any(start => start.IsCompleted));
             Assert.Contains(rig.Lines, logged => $"{logged}".Contains(line, StringComparison.Ordinal)

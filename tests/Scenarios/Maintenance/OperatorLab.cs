@@ -235,6 +235,16 @@ internal sealed class OperatorLab
         return missing;
     }
 
+    /// <summary>Lets a firewall refuse or allow new connections in one direction.</summary>
+    public void SetRefusals(Machine[] diallers, Machine[] receivers, bool refuses)
+    {
+        foreach (var dialler in diallers)
+        {
+            foreach (var receiver in receivers)
+                World.Network.Link(dialler.Host.Index, receiver.Host.Index).Refuses = refuses;
+        }
+    }
+
     public void Sleep(int seconds) => World.Sleep(TimeSpan.FromSeconds(seconds));
 
     public void Await(string what, Func<bool> condition) => World.Await(what, condition);

@@ -100,7 +100,7 @@ public sealed class StatusReportTests
             [
                 "node 2: is receiving a snapshot, 41 of 120 MB",
                 "node 3: has lost data: its directory was wiped or replaced by an old copy; "
-                + "remove it and add a new node with a new id",
+                + "start it with its own volume, or else stop it, remove it and add a new node with a new id",
                 "node 12: refuses the leader: this is n9, not n12",
                 "node 1: 9500 of 10000 client sessions are open; new clients take the place of idle ones",
                 "node 5: is starting; has read 2 of 10 kB of its data",

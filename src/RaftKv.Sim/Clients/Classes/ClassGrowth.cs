@@ -29,7 +29,7 @@ internal sealed class ClassGrowth(
         foreach (var machine in all.OrderBy(_ => world.Choose.Bits("order of growth")).ToArray())
         {
             Start(machine, all);
-            world.Sleep(BlankServer.TimeToListen(machine.Options) * world.Choose.Choose("pause of growth", 4));
+            world.Sleep(BlankMember.TimeToListen(machine.Options) * world.Choose.Choose("pause of growth", 4));
         }
 
         foreach (var added in all[1..])

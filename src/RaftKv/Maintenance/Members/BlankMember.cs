@@ -11,11 +11,7 @@ namespace RaftKv.Maintenance;
 /// Decides whether a member with an empty directory founds a cluster, joins one, or has lost its data. etcd's flags say
 /// the same in the first and the last case, so the member asks the others.
 /// </summary>
-/// <remarks>
-/// It first listens for a living cluster, whose members the flags may not name. Then it founds a cluster when a
-/// majority of the founders answers, or all if the plan says so, and none of them has seen an election. After an
-/// election, only the leader knows for certain whether this member has run.
-/// </remarks>
+/// <remarks>The README of this folder has the rules as a table.</remarks>
 internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions options, NodePlatform platform, ILogger log)
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(50);
@@ -23,6 +19,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private readonly string[] _others =
         [.. plan.Initial.Members.Select(member => member.Address).Where(address => address != options.Address)];
 
+    private ClusterLife? _namedCluster;
     private string? _reason;
 
     private string Replace => $"{plan.Advice.Replace} That needs a majority with data. Without one, "
@@ -32,18 +29,26 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         "Start the members that have data. If a majority has lost its data for good, no leader will come: keep the "
         + $"data of the survivors, and {plan.Advice.Recover} on one of them, or restore a backup.";
 
-    private TimeSpan TimeToListen => BlankServer.TimeToListen(options);
-
     private int NeededFounders => plan.WaitsForAll ? plan.Initial.Members.Count : (plan.Initial.Members.Count / 2) + 1;
 
+    /// <summary>Enough for a cluster to replace a leader that has called, and for the next one to dial.</summary>
+    private TimeSpan EvidenceLifetime => (2 * TimeToListen(options)) + (4 * options.Replica.Raft.ElectionTimeout);
+
+    /// <summary>Returns the time within which a leader dials a node that it misses.</summary>
+    /// <remarks>A leader of release 0.8.0 or older dials only with a heartbeat.</remarks>
+    public static TimeSpan TimeToListen(KvServerOptions options) =>
+        options.Replica.Raft.HeartbeatInterval + (2 * options.Rpc.MaxBackoff);
+
     /// <summary>Waits until the answers allow a decision.</summary>
-    /// <returns>The member's id, and the first configuration if it is a founder.</returns>
     /// <exception cref="MissingStorageException">The member must not start.</exception>
-    public async Task<(NodeId Id, Configuration? Founders)> DecideAsync()
+    public async Task<Decision> DecideAsync()
     {
         if (!plan.IsNew && _others.Length == 0)
             throw Refusal("the cluster is said to exist, but --initial-cluster names no other member to ask.");
-        using var listener = plan.IsNew ? new BlankServer(options, platform) : null;
+        using var listener = plan.IsNew ? new BlankServer(options.Node, platform) : null;
+        var evidence = listener is null
+            ? null
+            : new ClusterEvidence(listener, _others, platform.Time, EvidenceLifetime);
         await using var calls = new MemberCalls(platform, options);
         var began = platform.Time.GetTimestamp();
         for (var hasSeenCluster = false; ; await Task.Delay(_pause, platform.Time))
@@ -52,22 +57,38 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
             var listened = platform.Time.GetElapsedTime(began);
             string[] asked = [.. _others.Union(listener?.Callers ?? [])];
             var answers = await calls.AskAsync(asked);
-            var running = answers.Where(answer => answer.Status is { Term.Value: > 0 }).ToArray();
+            var running = SelectRunning(answers);
             hasSeenCluster |= running.Length > 0;
-            listener?.HasSeenCluster = hasSeenCluster;
+            evidence?.Update(answers);
+            var mayFound = !hasSeenCluster && evidence is { ForbidsFounding: false };
+            listener?.HasSeenCluster = !mayFound;
             if (running.Length > 0 && await AskLeaderAsync(calls, running) is { } members)
                 return Enter(members);
-            // A caller takes this node for a member, so the cluster exists, even if it does not answer now.
-            var isUnknownToOthers = listener?.Callers.Except(_others).Any() == false;
-            if (listened >= TimeToListen && !hasSeenCluster && isUnknownToOthers && AreEnoughReady(answers))
+            if (listened >= TimeToListen(options) && mayFound && AreEnoughReady(answers))
             {
                 WarnOfAbsent(answers);
-                return (options.Replica.Raft.Id, Founders());
+                return new Decision(options.Replica.Raft.Id) { Founders = Founders() };
             }
 
-            if (listened > 2 * TimeToListen)
-                Explain(answers, isFounding: plan.IsNew && !hasSeenCluster && isUnknownToOthers);
+            if (listened > 2 * TimeToListen(options))
+                Explain(answers, hasSeenCluster ? null : evidence);
         }
+    }
+
+    private static ServerStatus Newest(ServerAnswer[] running) =>
+        running.Select(answer => answer.Status!).MaxBy(status => status.ConfigurationIndex)!;
+
+    /// <summary>
+    /// Selects the servers that have seen an election. Once a named member has told its cluster, the callers of other
+    /// clusters no longer count.
+    /// </summary>
+    private ServerAnswer[] SelectRunning(ServerAnswer[] answers)
+    {
+        var running = Array.FindAll(answers, answer => answer.Status is { Term.Value: > 0 });
+        var named = Array.FindAll(running, answer => _others.Contains(answer.Address));
+        if (named.Length > 0 && Newest(named) is { Configuration.Founding: not 0 } newest)
+            _namedCluster = new ClusterLife(newest.Configuration.Founding, newest.Incarnation);
+        return Array.FindAll(running, answer => _namedCluster?.IsForeign(answer.Status!) != true);
     }
 
     /// <summary>A server that still reads its data may have seen an election.</summary>
@@ -95,14 +116,14 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     /// <returns>The committed members; <see langword="null"/> if no leader answers.</returns>
     private async Task<Configuration?> AskLeaderAsync(MemberCalls calls, ServerAnswer[] running)
     {
-        var newest = running.Select(answer => answer.Status!).MaxBy(status => status.ConfigurationIndex)!;
+        var newest = Newest(running);
         var addresses = running.Select(answer => answer.Address)
             .Union(newest.Configuration.Members.Select(member => member.Address));
         try
         {
             var members = await calls.CallAsync(
                 [.. addresses.Where(address => address != options.Address)], newest.Configuration.Founding,
-                incarnation: 0, clerk => clerk.GetSettledMembersAsync(CancellationToken.None));
+                newest.Incarnation, clerk => clerk.GetSettledMembersAsync(CancellationToken.None));
             // A caller that the flags do not name may stop this node, but it must not become its cluster.
             if (!plan.IsNew)
                 plan.Addresses.Learn(members, newest.ConfigurationIndex);
@@ -117,26 +138,28 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         }
     }
 
-    private (NodeId Id, Configuration? Founders) Enter(Configuration members)
+    private Decision Enter(Configuration members)
     {
         if (Find(members) is not { } self)
-            return plan.IsOfClass ? (UnusedId(members), null) : throw Refusal(
+            return plan.IsOfClass ? Join(UnusedId(members)) : throw Refusal(
                 $"the running cluster has no member at {options.Address}. Check --data-dir and "
                 + "--initial-advertise-peer-urls. If the member is new, run `etcdctl member add` first.");
         if (MemberProfile.Of(self) is not { HasRun: true } && self.Role == MemberRole.Learner)
             return plan is { IsNew: true, IsOfClass: false }
                 ? throw Refusal("it was added to a running cluster. Give --initial-cluster-state=existing.")
-                : (self.Id, null);
+                : Join(self.Id);
         if (MemberProfile.Of(self) is not { HasRun: false })
             throw Refusal(
                 $"the cluster knows that it has run. Look for its data: is {plan.Advice.Directory} right, and the "
                 + $"volume mounted? If the data is lost, the member must not vote again. {Replace}");
         return members.Founding == plan.Initial.Founding && self.Id == options.Replica.Raft.Id
-            ? (self.Id, plan.Initial)
+            ? new Decision(self.Id) { Founders = plan.Initial }
             : throw Refusal(
                 $"the running cluster was restored, or created with another {plan.Advice.Founders}. Start the member "
                 + $"like the others, or replace it. {Replace}");
     }
+
+    private Decision Join(NodeId id) => new(id) { Joins = _namedCluster };
 
     /// <summary>No vote was ever given under this id, so the member is a new one.</summary>
     private NodeId UnusedId(Configuration members) =>
@@ -148,18 +171,27 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private MissingStorageException Refusal(string reason) =>
         new($"Member {plan.Profile.Name} has no data, and {reason}");
 
-    private void Explain(ServerAnswer[] answers, bool isFounding)
+    /// <param name="answers">The last round of answers.</param>
+    /// <param name="evidence">The signs of a cluster; <see langword="null"/> if it certainly exists.</param>
+    private void Explain(ServerAnswer[] answers, ClusterEvidence? evidence)
     {
         var details = answers.Select(answer => $"{answer.Address}: " + answer switch
         {
             { Failure: { } failure } => failure.Message,
-            { Status.IsStarting: true } => "is starting",
+            { Status.IsStarting: true } => "is starting, or knows of a cluster",
             { Status.Term.Value: > 0 } => "runs",
             _ => IsReady(answer) ? "is new" : $"has another {plan.Advice.Founders}",
         });
-        var reason = isFounding
-            ? $"{(plan.WaitsForAll ? "all" : "a majority of the")} initial members ({string.Join("; ", details)})"
-            : $"the cluster's leader ({string.Join("; ", details)}). {WithoutLeader}";
+        var told = string.Join("; ", details);
+        var reason = evidence switch
+        {
+            null => $"the cluster's leader ({told}). {WithoutLeader}",
+            { ForbidsFounding: true } =>
+                $"an answer of an existing cluster, because {evidence.Describe()} ({told}). Check the names, "
+                + "firewalls and settings with which it reaches that cluster. To create a new, empty cluster instead, "
+                + "stop the old members",
+            _ => $"{(plan.WaitsForAll ? "all" : "a majority of the")} initial members ({told})",
+        };
         if (reason != _reason)
             LogWaiting(log, _reason = reason);
     }
@@ -173,4 +205,15 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         + "clusters now. WaitForAllMembers=true rules that out",
         EventName = "FoundingWithout")]
     private static partial void LogFoundingWithout(ILogger logger, string absent);
+
+    /// <summary>How a member without data starts.</summary>
+    /// <param name="Id">The member's id.</param>
+    internal sealed record Decision(NodeId Id)
+    {
+        /// <summary>The first configuration, if the member is a founder.</summary>
+        public Configuration? Founders { get; init; }
+
+        /// <summary>The cluster of the named members, if the member joins it.</summary>
+        public ClusterLife? Joins { get; init; }
+    }
 }

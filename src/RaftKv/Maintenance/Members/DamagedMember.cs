@@ -38,7 +38,7 @@ internal sealed class DamagedMember(StoreNodeOptions options, NodePlatform platf
             Founding = () => stored.Founding,
             Incarnation = () => incarnation,
         };
-        using var listener = new BlankServer(Server, platform) { HasSeenCluster = true };
+        using var listener = new BlankServer(Server.Node, platform) { HasSeenCluster = true };
         try
         {
             await using var clerk = new Clerk(platform, asking.AllowingFor(Server.Replica.Raft.ElectionTimeout));
@@ -83,9 +83,9 @@ internal sealed class DamagedMember(StoreNodeOptions options, NodePlatform platf
     /// <returns>The address of a server that takes this one for a member; <see langword="null"/>: none.</returns>
     private async Task<string?> ListenAsync()
     {
-        using var listener = new BlankServer(Server, platform) { HasSeenCluster = true };
+        using var listener = new BlankServer(Server.Node, platform) { HasSeenCluster = true };
         // If this member has led, the others call only when they stand for election.
-        await Task.Delay(BlankServer.TimeToListen(Server) + (2 * Server.Replica.Raft.ElectionTimeout), platform.Time);
+        await Task.Delay(BlankMember.TimeToListen(Server) + (2 * Server.Replica.Raft.ElectionTimeout), platform.Time);
         return listener.Callers.FirstOrDefault();
     }
 

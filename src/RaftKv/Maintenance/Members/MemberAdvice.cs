@@ -9,8 +9,9 @@ internal sealed record MemberAdvice(string Directory, string Founders, string Re
 {
     public static MemberAdvice ForEtcd { get; } = new(
         "--data-dir", "--initial-cluster or --initial-cluster-token",
-        "To replace it, run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that "
-        + "this prints.",
+        "To replace it, first stop it, so that nothing restarts it with these flags: under kubeadm, move its manifest "
+        + "away. Then run `etcdctl member remove` and `etcdctl member add`, and start it with the variables that this "
+        + "prints.",
         "run `raftkv recover`");
 
     public static MemberAdvice ForServe { get; } = new(

@@ -64,22 +64,24 @@ internal sealed class MemberCalls(NodePlatform platform, KvServerOptions options
         IReadOnlyList<string> addresses, ulong founding = 0, ulong incarnation = 0)
     {
         var answers = new List<ServerAnswer>();
-        foreach (var asked in addresses.Select(AskOneAsync).ToArray())
+        foreach (var asked in addresses.Select(address => AskOneAsync(address, founding, incarnation)).ToArray())
             answers.Add(await asked);
         return [.. answers];
+    }
 
-        // A Clerk believes in one cluster, and these servers may belong to several.
-        async Task<ServerAnswer> AskOneAsync(string address)
+    /// <summary>Asks a server for its status. Each gets its own Clerk, which believes in only one cluster.</summary>
+    public async Task<ServerAnswer> AskOneAsync(
+        string address, ulong founding = 0, ulong incarnation = 0, CancellationToken cancellationToken = default)
+    {
+        try
         {
-            try
-            {
-                var status = await CallAsync([address], founding, incarnation, clerk => clerk.GetStatusAsync(address));
-                return new ServerAnswer(address, status, null);
-            }
-            catch (ClerkException failure)
-            {
-                return new ServerAnswer(address, null, failure);
-            }
+            var status = await CallAsync(
+                [address], founding, incarnation, clerk => clerk.GetStatusAsync(address, cancellationToken));
+            return new ServerAnswer(address, status, null);
+        }
+        catch (ClerkException failure)
+        {
+            return new ServerAnswer(address, null, failure);
         }
     }
 

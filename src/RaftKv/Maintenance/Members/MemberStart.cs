@@ -25,7 +25,7 @@ internal static class MemberStart
             var owner = await FindOwnerAsync(options, platform);
             options = As(options, plan.IsOfClass ? server : server with { ClusterId = owner.ClusterId }, owner.Node);
             // Members that have lost their data must not take this one for absent while it reads.
-            using var listener = new BlankServer(options.Server, platform) { HasSeenCluster = true };
+            using var listener = new BlankServer(options.Server.Node, platform) { HasSeenCluster = true };
             var stored = await ReadMembersAsync(owner, server.Storage, platform.Disk);
             // A server that has replaced another has a new id at the same address.
             if (plan.IsOfClass && owner.Node != server.Replica.Raft.Id
@@ -40,17 +40,25 @@ internal static class MemberStart
         // Other founders must not count on this member, so it does not even listen.
         if (plan.IsNew && NewStorage.HasLostLog(names))
             throw MissingStorageException.OfLostLog(plan.Advice.Replace);
-        var (id, founders) = await new BlankMember(plan, server, platform, log).DecideAsync();
-        if (founders is not null)
+        var decision = await new BlankMember(plan, server, platform, log).DecideAsync();
+        if (decision.Founders is { } founders)
         {
             // An interrupted founding leaves its marker, so without one the layout is from an earlier life.
             if (names.Contains(LayoutFile.Name) && !names.Contains(NewStorage.Marker))
                 throw MissingStorageException.OfLostLog(plan.Advice.Replace);
             plan.Addresses.Learn(founders, LogIndex.Zero);
-            await RaftNode.FoundAsync(server.ClusterId, id, founders, server.Storage, platform.Disk);
+            await RaftNode.FoundAsync(server.ClusterId, decision.Id, founders, server.Storage, platform.Disk);
+        }
+        else if (decision.Joins is { } cluster)
+        {
+            // The id means something only in that cluster, so the directory gets both or neither.
+            var life = new IncarnationFile(cluster.Founding, cluster.Incarnation, ClusterIncarnation.UsualOrigin);
+            await NewStorage.CreateAsync(
+                platform.Disk, server.Storage, new StorageIdentity(server.ClusterId, decision.Id), options.Shards,
+                _ => life.WriteAsync(platform.Disk));
         }
 
-        return await OpenAsync(As(options, server, id), platform);
+        return await OpenAsync(As(options, server, decision.Id), platform);
     }
 
     private static async Task<(StoreNodeOptions, int)> OpenAsync(StoreNodeOptions options, NodePlatform platform) =>

@@ -34,7 +34,7 @@ internal sealed partial class ClusterIncarnation
     /// The index at which a cluster begins. A founding writes one entry, and an import from etcd a snapshot of that
     /// index.
     /// </summary>
-    private static readonly LogIndex _usualOrigin = new(1);
+    public static readonly LogIndex UsualOrigin = new(1);
 
     private readonly NodeIdentity _identity;
     private readonly NodePlatform _platform;
@@ -76,7 +76,7 @@ internal sealed partial class ClusterIncarnation
         _platform = platform;
         _proposals = new IncarnationProposals(raft);
         _ownProposal = IncarnationProposals.Encode(IncarnationStamp.IdFrom(platform.Entropy.NextUInt64()));
-        _origin = stored.Founding != 0 && stored.Founding == identity.Stored ? stored.Origin : _usualOrigin;
+        _origin = stored.Founding != 0 && stored.Founding == identity.Stored ? stored.Origin : UsualOrigin;
         raft.OpenWith(_origin, _ownProposal);
     }
 
@@ -93,6 +93,12 @@ internal sealed partial class ClusterIncarnation
 
     /// <summary>Whether no crash can make the node <see cref="IsUndecided"/> again.</summary>
     public bool IsDecidedDurably => !IsUndecided && !_isSaving;
+
+    /// <summary>The content of the node's file; <see langword="null"/> while it is being written.</summary>
+    public IncarnationFile? Durable => _isSaving ? null : _stored;
+
+    /// <summary>Stores the cluster that a blank node is going to join. No other write may be under way.</summary>
+    public void Expect(ulong founding, ulong id) => Store(new IncarnationFile(founding, id, _origin));
 
     /// <summary>Whether a sender's cluster has begun without this node's present data.</summary>
     public bool HasBegunWithoutNode(IncarnationStamp sender) =>
@@ -295,9 +301,11 @@ internal sealed partial class ClusterIncarnation
             _replica.Enqueue(Input.Mark(_ownProposal));
     }
 
-    private void Bind(ulong id)
+    private void Bind(ulong id) => Store(new IncarnationFile(_identity.Required, id, _origin));
+
+    private void Store(IncarnationFile content)
     {
-        _stored = new IncarnationFile(_identity.Required, id, _origin);
+        _stored = content;
         _isSaving = true;
         _waitingSince = _platform.Time.GetTimestamp();
         _replica.Background.Run(SaveAsync);

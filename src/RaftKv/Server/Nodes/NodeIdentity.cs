@@ -1,12 +1,13 @@
 using RaftKv.Consensus;
 using RaftKv.Storage;
+using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
 /// <summary>
 /// The cluster to which a node belongs, as its <see cref="Configuration.Founding"/>. A node with data belongs to the
-/// cluster that the data names. A blank node belongs to the first cluster that sends it a message, and stores the
-/// fingerprint with the first entry or snapshot that it gets.
+/// cluster that the data names. A blank node belongs to the first caller that passes <see cref="MayJoin"/>, and stores
+/// the fingerprint with the first entry or snapshot that it gets.
 /// </summary>
 /// <param name="replicas">The running replicas of the node.</param>
 internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
@@ -20,6 +21,9 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
 
     /// <summary>The fingerprint that other servers must have; 0 if it is unknown.</summary>
     public ulong Required => Stored != 0 ? _stored : _adopted;
+
+    /// <summary>Says whether a blank node may join a caller with this address, fingerprint and incarnation.</summary>
+    public Func<string, ulong, ulong, bool> MayJoin { get; set; } = static (_, _, _) => true;
 
     /// <summary>Notes whether the node has data, before any group is opened.</summary>
     public void Opened(NodeStorage storage) => _hasUnreadData = storage.Unopened.Any(storage.HasEntries);
@@ -46,12 +50,15 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     /// Whether the node may handle a message of a server. The connection has compared the server's fingerprint with
     /// <see cref="Required"/>, which proves nothing until the node has read its data.
     /// </summary>
-    public bool Admit(ulong sender)
+    public bool Admit(Hello sender, IncarnationStamp stamp)
     {
         if (replicas.Count == 0 || _hasUnreadData)
             return false;
-        if (Required == 0)
-            _adopted = sender;
+        if (Required != 0)
+            return true;
+        if (!MayJoin(sender.Address, sender.Founding, stamp.IsBound ? stamp.Incarnation : 0))
+            return false;
+        _adopted = sender.Founding;
         return true;
     }
 

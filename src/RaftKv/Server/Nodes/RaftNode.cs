@@ -44,6 +44,7 @@ public sealed class RaftNode : IDisposable
         _identity = new NodeIdentity(_groups.Values);
         _peers = new PeerAdmission(options, _groups.Values);
         Memory = options.Memory ?? new MemoryAccount();
+        var roles = new PeerRoles(_groups, options.NodeOf);
         var self = new RpcIdentity(options.ClusterId, options.Id, options.Address)
         {
             MemoryBytes = Memory.LimitBytes,
@@ -51,20 +52,20 @@ public sealed class RaftNode : IDisposable
             Versions = options.Versions,
             LeastProtocol = () => _peers.LeastProtocol,
             WhyRefuseServer = _peers.WhyRefuse,
+            NeedsServer = roles.IsNeeded,
             IsSharded = options.NodesReturn,
             Incarnation = () => Incarnation,
         };
         Links = new PeerLinks(platform, self, options.Rpc, () => Founding, options.NodeOf)
         {
-            Follows = node => _groups.Values.Any(replica => options.NodeOf(replica.Raft.Leader) == node),
-            Gone = OnGone,
+            Follows = roles.IsLeader,
+            Gone = (node, address) => roles.ReportGone(node, address, Links!),
         };
         RefusedServers = new RefusedServers(platform.Time);
         Rpc = new RpcServer(platform, self, options.ListenAddress ?? options.Address, options.Rpc)
         {
             Founding = () => _identity.Required,
-            IsMember = id => _groups.Values.Any(
-                replica => replica.Raft.Configuration.Members.Any(member => options.NodeOf(member.Id) == id)),
+            IsMember = roles.IsMember,
             Refused = RefusedServers.Add,
             Welcomed = peer =>
             {
@@ -102,6 +103,11 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
     internal Func<NodeId, string, ulong, bool> MayEnterLate { get; set; } = static (_, _, _) => true;
+
+    internal NodeIdentity Identity => _identity;
+
+    /// <summary>Keeps the <see cref="Incarnation"/>; <see langword="null"/> if this node keeps none.</summary>
+    internal ClusterIncarnation? Life => _incarnation;
 
     internal RaftNodeOptions Options => _options;
 
@@ -360,7 +366,7 @@ public sealed class RaftNode : IDisposable
 
     private string? Receive(GroupId group, in Message message, Hello sender, IncarnationStamp stamp)
     {
-        if (!_identity.Admit(sender.Founding))
+        if (!_identity.Admit(sender, stamp))
             return null;
         if (_incarnation?.HasBegunWithoutNode(stamp) == true
             && !MayEnterLate(sender.From, sender.Address, stamp.Incarnation))
@@ -384,16 +390,5 @@ public sealed class RaftNode : IDisposable
         if (_peers.Admits(sender, replica, out var refusal))
             replica.Receive(message);
         return refusal;
-    }
-
-    private void OnGone(NodeId node, string address)
-    {
-        foreach (var replica in Groups.Select(group => _groups[group]))
-        {
-            // A link to a former address says nothing about the leader.
-            if (replica.Raft.Leader is var leader && _options.NodeOf(leader) == node
-                && Links.AddressOf(leader, replica.Raft.Configuration) == address)
-                replica.Gone(leader);
-        }
     }
 }

@@ -14,7 +14,7 @@ internal sealed class ReplicaNotices(
     /// <summary>The fault of a member that has lost data, with its remedy. It follows the member's name.</summary>
     public const string LostData =
         "has lost data: its directory was wiped or replaced by an old copy; "
-        + "remove it and add a new node with a new id";
+        + "start it with its own volume, or else stop it, remove it and add a new node with a new id";
 
     private readonly ThrottledWarnings _refusals = new(logger, time, "Refused a message from");
     private (Role Role, Term Term, NodeId Leader) _loggedRole;

@@ -1,0 +1,45 @@
+using RaftKv.Client;
+using RaftKv.Server;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// The signs of a cluster that does not answer a <see cref="BlankMember"/>. Each forbids a founding, and ends some time
+/// after its cause, so that an operator who founds again on purpose only has to stop the old nodes.
+/// </summary>
+/// <param name="listener">Notes the callers.</param>
+/// <param name="named">The addresses of the other initial members.</param>
+/// <param name="time">The member's clock.</param>
+/// <param name="lifetime">How long a sign outlasts its cause.</param>
+internal sealed class ClusterEvidence(BlankServer listener, string[] named, TimeProvider time, TimeSpan lifetime)
+{
+    private readonly SortedDictionary<string, long> _refusedAt = new(StringComparer.Ordinal);
+
+    public bool ForbidsFounding => Callers.Any() || _refusedAt.Count > 0;
+
+    /// <summary>Other founders call before their first election, too. That alone is no sign of a cluster.</summary>
+    private IEnumerable<string> Callers => listener.BoundCallers.Union(listener.Callers.Except(named));
+
+    /// <summary>Takes a round of answers. A closed port or connection is no refusal.</summary>
+    public void Update(IEnumerable<ServerAnswer> answers)
+    {
+        listener.ForgetCallersAfter(lifetime);
+        foreach (var (address, status, failure) in answers.Where(answer => named.Contains(answer.Address)))
+        {
+            if (failure is ClerkRefusedException)
+                _refusedAt[address] = time.GetTimestamp();
+            else if (status is not null || HasExpired(address))
+                _refusedAt.Remove(address);
+        }
+    }
+
+    public string Describe()
+    {
+        var calls = Callers.Select(address => $"{address} takes it for a member");
+        var refusals = _refusedAt.Keys.Select(address => $"{address} refuses its questions");
+        return string.Join(", and ", calls.Concat(refusals));
+    }
+
+    private bool HasExpired(string address) =>
+        _refusedAt.TryGetValue(address, out var at) && time.GetElapsedTime(at) > lifetime;
+}

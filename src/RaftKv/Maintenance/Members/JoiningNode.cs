@@ -1,0 +1,145 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// Lets a running node without data enter only the cluster of the members that its options name. Another cluster may
+/// have a member with the same id and address, as after a stray <c>member add</c>. Use it on the node's loop only.
+/// </summary>
+/// <remarks>The README of this folder has the rules as a table.</remarks>
+internal sealed partial class JoiningNode
+{
+    private readonly RaftNode _node;
+    private readonly ClusterIncarnation _life;
+    private readonly Replica<KvResult> _replica;
+    private readonly KvServerOptions _options;
+    private readonly ILogger _log;
+    private readonly NamedMember[] _named;
+    private readonly HashSet<string> _warnedOf = [];
+
+    private JoiningNode(
+        RaftNode node, Replica<KvResult> replica, ClusterIncarnation life, StoreNodeOptions options, ILogger log)
+    {
+        _node = node;
+        _life = life;
+        _replica = replica;
+        _options = options.Server;
+        _log = log;
+        // With etcd's flags, the stored cluster has given the member its id, so no other one can take its place.
+        var isFinal = options.Plan is { IsOfClass: false } && !KnowsNoCluster;
+        var others = options.Members.Select(member => member.Address).Except([_options.Address]);
+        _named = isFinal ? [] : [.. others.Select(address => new NamedMember(address))];
+    }
+
+    private bool IsWaiting => _node.Identity.Required == 0 && _replica.Raft.IsBlank;
+
+    private bool KnowsNoCluster => _life.Durable is { Founding: 0 };
+
+    private bool HasAskedAll => Array.TrueForAll(_named, member => member.WasAsked);
+
+    /// <summary>Guards a node that has just started, if it has no data.</summary>
+    public static void Guard(RaftNode node, Replica<KvResult> replica, StoreNodeOptions options, ILogger log)
+    {
+        if (node is not { Founding: 0, Life: { } life } || !replica.Raft.IsBlank)
+            return;
+        var joining = new JoiningNode(node, replica, life, options, log);
+        node.Identity.MayJoin = joining.MayJoin;
+        joining.AskNamedMembers();
+    }
+
+    /// <summary>A message that may not pass counts as lost. The leader repeats it with its next heartbeat.</summary>
+    private bool MayJoin(string caller, ulong founding, ulong incarnation)
+    {
+        if (_life.Durable is not { } stored)
+            return false;
+        var kept = new ClusterLife(stored.Founding, stored.Incarnation);
+        if (founding == 0 || (!KnowsNoCluster && kept.MayBe(founding, incarnation)))
+            return true;
+        // The named members may have been restored or recovered since they were first asked.
+        if (_named.Any(member => member.Address == caller || member.Cluster?.MayBe(founding, incarnation) == true))
+        {
+            _life.Expect(founding, incarnation);
+            return false;
+        }
+
+        if (KnowsNoCluster)
+            return MayJoinUnconfirmed(caller);
+        if (HasAskedAll && _warnedOf.Count < Configuration.MaxMembers && _warnedOf.Add(caller))
+            LogOtherCluster(_log, caller);
+        AskNamedMembers();
+        return false;
+    }
+
+    /// <summary>The options may name only members that are gone, or other new nodes.</summary>
+    private bool MayJoinUnconfirmed(string caller)
+    {
+        if (HasAskedAll && _named.Length > 0)
+            LogUnconfirmed(_log, caller);
+        return HasAskedAll;
+    }
+
+    /// <summary>Asks each member on its own, so that a silent one delays no other answer.</summary>
+    private void AskNamedMembers()
+    {
+        foreach (var member in _named)
+        {
+            member.IsQuestionDue = true;
+            if (member.IsBeingAsked)
+                continue;
+            member.IsBeingAsked = true;
+            _replica.Background.Run(stopping => AskAsync(member, stopping), then: () => member.IsBeingAsked = false);
+        }
+    }
+
+    private async Task AskAsync(NamedMember member, CancellationToken stopping)
+    {
+        await using var calls = new MemberCalls(_node.Platform, _options);
+        do
+        {
+            member.IsQuestionDue = false;
+            var answer = await calls.AskOneAsync(member.Address, cancellationToken: stopping);
+            member.WasAsked = true;
+            if (answer.Status is { Configuration.Founding: not 0 and var founding, Incarnation: var incarnation })
+            {
+                member.Cluster = new ClusterLife(founding, incarnation);
+                if (IsWaiting && KnowsNoCluster)
+                    _life.Expect(founding, incarnation);
+            }
+
+            await Task.Delay(_options.Replica.Raft.ElectionTimeout, _node.Time, stopping);
+        }
+        while (IsWaiting && (KnowsNoCluster || member.IsQuestionDue));
+    }
+
+    [LoggerMessage(
+        16, LogLevel.Warning,
+        "this node ignores {Caller}, which belongs to another cluster than the members that it has asked. Remove this "
+        + "node from that cluster. To join it instead, name its members, and start with an empty directory",
+        EventName = "CalledByOtherCluster")]
+    private static partial void LogOtherCluster(ILogger logger, string caller);
+
+    [LoggerMessage(
+        17, LogLevel.Warning,
+        "this node joins the cluster of {Caller}, because no member in its options has told it of a cluster",
+        EventName = "JoinsUnconfirmed")]
+    private static partial void LogUnconfirmed(ILogger logger, string caller);
+
+    private sealed class NamedMember(string address)
+    {
+        public string Address => address;
+
+        /// <summary>The cluster in its last answer that had one.</summary>
+        public ClusterLife? Cluster { get; set; }
+
+        /// <summary>Whether a question has ended, with or without an answer.</summary>
+        public bool WasAsked { get; set; }
+
+        public bool IsBeingAsked { get; set; }
+
+        /// <summary>Whether an unknown cluster has called since the last question began.</summary>
+        public bool IsQuestionDue { get; set; }
+    }
+}

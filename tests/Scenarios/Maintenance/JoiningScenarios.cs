@@ -1,0 +1,114 @@
+using RaftKv.Consensus;
+using RaftKv.Maintenance;
+using RaftKv.Sim.Cluster;
+using Xunit;
+using static RaftKv.Scenarios.Operations.OperatorLab;
+
+namespace RaftKv.Scenarios.Operations;
+
+/// <summary>A new node enters the cluster of the members that its options name.</summary>
+public sealed class JoiningScenarios
+{
+    [Theory]
+    [InlineData("serve")]
+    [InlineData("etcd")]
+    [InlineData("class")]
+    public void A_new_node_ignores_another_cluster_that_dials_first_also_after_a_restart(string command) => Run(lab =>
+    {
+        var right = lab.FoundWithFlags(1);
+        var wrong = lab.FoundWithFlags(1);
+        var joiner = lab.NewMachine(2);
+        Announce(lab, wrong, joiner);
+        Announce(lab, right, joiner);
+        if (command == "etcd")
+            GiveFlags(joiner, [.. right, joiner], isNew: false);
+        if (command == "class")
+            joiner.Configure = options =>
+                options with { Plan = MemberPlan.OfClass(joiner.Member.Id, [right[0].Member, joiner.Member]) };
+        lab.SetRefusals(right, [joiner], refuses: true);
+
+        joiner.Serve(joins: true, others: right);
+        lab.Sleep(3);
+        Stop(right);
+        joiner.Serve(joins: true, others: right);
+        lab.Sleep(10);
+
+        Assert.True(joiner.Server!.Replica.Raft.IsBlank);
+        Assert.Contains(lab.Warnings, line => line.Contains($"this node ignores {wrong[0].Address}"));
+        lab.SetRefusals(right, [joiner], refuses: false);
+        Serve(right);
+        AwaitJoin(lab, joiner, right);
+    });
+
+    [Fact]
+    public void A_new_node_waits_for_the_answer_of_a_slow_member() => Run(lab =>
+    {
+        var right = lab.Found(1);
+        var wrong = lab.Found(1);
+        var joiner = lab.NewMachine(2);
+        Announce(lab, wrong, joiner);
+        right[0].Host.Pause();
+
+        joiner.Serve(joins: true, others: right);
+        lab.Sleep(1);
+        right[0].Host.Resume();
+
+        Announce(lab, right, joiner);
+        AwaitJoin(lab, joiner, right);
+    });
+
+    [Theory]
+    [InlineData("closed port")]
+    [InlineData("silent host")]
+    [InlineData("new node")]
+    public void A_node_whose_options_name_no_living_member_joins_its_caller(string named) => Run(lab =>
+    {
+        var cluster = lab.Found(1);
+        var joiner = lab.NewMachine(2);
+        var other = lab.NewMachine(3);
+        if (named == "closed port")
+            other.Stop();
+        else
+            other.Serve(joins: true);
+        if (named == "silent host")
+            other.Host.Crash(isPowerLoss: true);
+
+        joiner.Serve(joins: true, others: other);
+
+        foreach (var kind in (MemberChangeKind[])[MemberChangeKind.AddLearner, MemberChangeKind.Promote])
+            lab.Ask(cluster, async clerk => await clerk.ChangeMembersAsync([new(kind, new(2), joiner.Address)]));
+        Assert.Contains(lab.Warnings, line => line.Contains($"joins the cluster of {cluster[0].Address}"));
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_waiting_node_follows_a_restore_of_the_member_that_it_names(bool namesLeader) => Run(lab =>
+    {
+        var cluster = lab.Found(2);
+        lab.PutAll(cluster, "saved");
+        lab.Save(cluster);
+        var joiner = lab.NewMachine(3);
+        joiner.Serve(joins: true, others: cluster[0]);
+        lab.Sleep(2);
+
+        lab.Restore(cluster);
+
+        lab.Ask(cluster, async clerk => await clerk.TransferLeadershipAsync(namesLeader ? 1 : 2));
+        Announce(lab, cluster, joiner);
+        AwaitJoin(lab, joiner, cluster);
+    });
+
+    private static void Announce(OperatorLab lab, Machine[] cluster, Machine joiner)
+    {
+        var change = new MemberChange(MemberChangeKind.AddLearner, joiner.Member.Id, joiner.Address);
+        lab.Ask(cluster, async clerk => await clerk.ChangeMembersAsync([change], force: true));
+    }
+
+    private static void AwaitJoin(OperatorLab lab, Machine joiner, Machine[] cluster)
+    {
+        lab.Await("the new node's data", () => joiner.Server!.Replica.Applied > new LogIndex(1));
+        Assert.Equal(cluster[0].Server!.Node.Founding, joiner.Server!.Node.Founding);
+        Assert.Equal(cluster[0].Server!.Node.Incarnation, joiner.Server.Node.Incarnation);
+    }
+}
