@@ -184,6 +184,15 @@ internal enum Situation
 
     /// <summary>After the faults, a majority that can spare no server elects a leader.</summary>
     ElectedByBareMajority,
+
+    /// <summary>A member has its own directory again, after a start without it.</summary>
+    DirectoryReturned,
+
+    /// <summary>A learner that has lost its directory gets the data again.</summary>
+    WipedLearnerRefilled,
+
+    /// <summary>A founder that has lost its directory hears nobody, and founds again.</summary>
+    FoundedAgain,
 }
 
 /// <summary>The situations that one run has reached.</summary>

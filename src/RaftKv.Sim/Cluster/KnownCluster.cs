@@ -33,6 +33,9 @@ internal sealed class KnownCluster
 
     public int Shards { get; }
 
+    /// <summary>The fingerprint; 0 until the first replica has started.</summary>
+    public ulong Founding => _founding;
+
     /// <summary>The first group, and then the shards.</summary>
     public IReadOnlyList<KnownGroup> Groups { get; }
 

@@ -27,11 +27,7 @@ internal sealed class Machine
         (_world, _options, Address, Id) = (world, options, address, id);
         Exits = new ExitCheck(world, this);
         Size = new DiskSize(world, this);
-        Host = world.AddNode(address, platform => _service?.Invoke(platform with
-        {
-            Disk = new DeletableDirectory(Open(Directory), Files, Size),
-            FreeDiskBytes = () => new(Size.MeasureFreeBytes()),
-        }));
+        Host = world.AddNode(address, Boot);
         Host.FaultHandler = failure =>
         {
             Ended(Host.Platform!.Loop, failure);
@@ -51,6 +47,9 @@ internal sealed class Machine
                 LastWarning = (world.Now, line);
         };
     }
+
+    /// <summary>Raised at each start of the node, before it opens its <see cref="Directory"/>.</summary>
+    public event Action? Starting;
 
     /// <summary>Raised on the node's loop when it has read its data.</summary>
     public event Action<StoreNode, NodePlatform>? Serving;
@@ -275,6 +274,18 @@ internal sealed class Machine
                 return;
             Host.DiskFaults.Repair();
             Host.Start();
+        });
+    }
+
+    private void Boot(NodePlatform platform)
+    {
+        if (_service is null)
+            return;
+        Starting?.Invoke();
+        _service(platform with
+        {
+            Disk = new DeletableDirectory(Open(Directory), Files, Size),
+            FreeDiskBytes = () => new(Size.MeasureFreeBytes()),
         });
     }
 

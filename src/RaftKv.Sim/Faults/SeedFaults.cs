@@ -48,6 +48,7 @@ internal sealed class SeedFaults
             new StartFaults(world, cluster, configuration),
             new DiskHangFaults(world, cluster, configuration),
             new DiskLossFaults(world, cluster, configuration),
+            .. DirectoryFaults.Of(world, cluster, configuration),
             new HeldFileFaults(world, cluster, configuration),
             new BackupRequests(world, cluster, configuration),
             membership,

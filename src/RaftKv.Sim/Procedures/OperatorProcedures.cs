@@ -48,8 +48,8 @@ internal sealed class OperatorProcedures
         var losesLogs = _settings.LosesLogs ? 1 : 0;
         (int, Func<bool>)[] withFlags =
         [
-            (2, _flags.Change), (2, _flags.LoseDirectory), (1, _flags.Restart), (losesLogs, logs.Lose),
-            (_settings.LosesFounders ? 6 : 0, _flags.LoseTwoFounders),
+            (2, _flags.Change), (_settings.KeepsDirectories ? 0 : 2, _flags.LoseDirectory), (1, _flags.Restart),
+            (losesLogs, logs.Lose), (_settings.LosesFounders ? 6 : 0, _flags.LoseTwoFounders),
         ];
         _procedures = _settings.UsesEtcdFlags ? withFlags :
         [

@@ -30,7 +30,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
     internal override IReadOnlyList<string> Focuses => tested is null
-        ? ["consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability"]
+        ? ["consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories"]
         : [];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -40,6 +40,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     {
         { Bottleneck: not null } => "bottleneck",
         { Availability: not null } => "availability",
+        { Directories: not null } => "directories",
         { Operator: not null } => "operator",
         { Etcd: not null } => "etcd",
         { Operations: not null } => "operations",

@@ -37,7 +37,11 @@ internal sealed record OperatorSettings
     public bool LosesLogs { get; init; }
 
     /// <summary>Whether some procedures are <see cref="EtcdFlagProcedures.LoseTwoFounders"/>.</summary>
+    /// <remarks>Only saved schedules have this setting.</remarks>
     public bool LosesFounders { get; init; }
+
+    /// <summary>False in the saved schedules that may run <see cref="EtcdFlagProcedures.LoseDirectory"/>.</summary>
+    public bool KeepsDirectories { get; init; }
 
     /// <summary>Whether any procedure may meet unrest, and a <see cref="LastingLearner"/>.</summary>
     public bool IsUntidy { get; init; }
@@ -70,7 +74,7 @@ internal sealed record OperatorSettings
                 VariesOrder = true,
                 Salvages = shards == 0,
                 LosesLogs = true,
-                LosesFounders = usesEtcdFlags && !beginsOlder,
+                KeepsDirectories = true,
                 IsUntidy = Often(choose, "untidy"),
                 Procedures = shards > 0 || usesEtcdFlags ? 4 : 6,
                 FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,

@@ -19,6 +19,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
     public OperationSettings? Operations { get; init; }
     public OperatorSettings? Operator { get; init; }
     public BottleneckSettings? Bottleneck { get; init; }
+    public DirectorySettings? Directories { get; init; }
     public bool HostsClass { get; init; }
     public int Shards { get; init; }
 
@@ -116,6 +117,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             Operations = Operations,
             Operator = Operator,
             Bottleneck = Bottleneck,
+            Directories = Directories,
             HostsClass = HostsClass ? true : null,
             Class = hosted,
             Nodes = nodes,

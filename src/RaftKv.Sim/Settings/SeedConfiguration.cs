@@ -104,6 +104,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AvailabilitySettings? Availability { get; init; }
 
+    /// <summary>How machines come back without their directories; null: they do not.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DirectorySettings? Directories { get; init; }
+
     /// <summary>What a user has done in the page of <c>play</c>, in the order of time; null: no user.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<UserAction>? Script { get; init; }
@@ -113,6 +117,6 @@ internal sealed record SeedConfiguration : ScenarioSettings
 
     /// <summary>Whether no fault, client or operator changes the members of the first group.</summary>
     public bool HasFixedMembers() => Operator is null && Operations is not { ChangesMembers: true }
-        && Availability is not { ReplacesMembers: true }
+        && Availability is not { ReplacesMembers: true } && Directories is null
         && ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0, HasLearner: false };
 }

@@ -8,6 +8,7 @@ internal enum SeedKind
     Operator,
     Bottleneck,
     Availability,
+    Directories,
 
     // The other kinds have Clerks with the plain mix, or a replicated class.
     General,

@@ -24,7 +24,7 @@ internal static class SeedKinds
     private static readonly (int Weight, SeedKind Kind)[] _all =
     [
         (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (21, SeedKind.Operations), (7, SeedKind.Availability),
-        (15, SeedKind.Operator), .. _plain,
+        (15, SeedKind.Operator), (9, SeedKind.Directories), .. _plain,
     ];
 
     /// <summary>Draws the settings of a sweep's seed.</summary>
@@ -58,6 +58,7 @@ internal static class SeedKinds
         SeedKind.Etcd => EtcdSettings.Choices(SeedChoices.General(choose), choose),
         SeedKind.Operations => OperationSettings.Choices(SeedChoices.General(choose), choose),
         SeedKind.Operator => OperatorSettings.Choices(choose),
+        SeedKind.Directories => DirectorySettings.Choices(choose),
         SeedKind.Bottleneck => BottleneckSettings.Choices(choose),
         SeedKind.Snapshots => Snapshots(SeedChoices.General(choose)),
         SeedKind.ReadLeases => ReadLeases(SeedChoices.General(choose), transfers: Often(choose, "transfers")),

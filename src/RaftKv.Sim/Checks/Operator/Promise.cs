@@ -60,6 +60,18 @@ internal sealed record Promise(string Name, string Explanation)
         "a member that has lost its data does not start",
         "etcd's flags stay the same after a loss. So a member without data asks the others whether it has run.");
 
+    public static readonly Promise OneDirectory = new(
+        "a voter has one directory",
+        "A voter that starts without its data has forgotten its votes. It stays out until its own directory is back.");
+
+    public static readonly Promise OneFounding = new(
+        "nobody founds a cluster beside its own",
+        "A member without data founds only with a majority of new founders, and while no cluster calls or refuses it.");
+
+    public static readonly Promise Join = new(
+        "a new member enters the cluster that it has asked",
+        "It stores the ids of the cluster whose members its options name, and ignores the calls of other clusters.");
+
     public static readonly Promise LostFiles = new(
         "a node that loses its files says so",
         "It withdraws from its cluster within seconds, keeps running for a backup, and leaves its other files alone.");

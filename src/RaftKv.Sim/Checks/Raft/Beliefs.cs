@@ -42,7 +42,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                 if (node.Sent.Term != message.Term || node.Sent.Round != message.AppendEntries.Round)
                     node.Sent = (message.Term, message.AppendEntries.Round, raft.Now);
                 break;
-            case MessageKind.AppendReply when message.AppendReply.Round > 0:
+            case MessageKind.AppendReply when message.AppendReply is { Round: > 0, IsBlank: false }:
                 if (node.Answered.CompareTo((message.Term, message.AppendReply.Round)) < 0)
                     node.Answered = (message.Term, message.AppendReply.Round);
                 break;

@@ -61,7 +61,20 @@ internal sealed class ClusterChecks
     }
 
     /// <summary>Tells the checks that a node has lost its disk. Its earlier votes and entries still count.</summary>
-    public void DiskLost(NodeId id) => _nodes[id] = new NodeView(id) { BeforeDiskLoss = _nodes[id] };
+    public void DiskLost(NodeId id) =>
+        _nodes[id] = new NodeView(id) { BeforeDiskLoss = _nodes[id], HasLostVotes = true };
+
+    /// <summary>Tells the checks that the disk of the last <see cref="DiskLost"/> is back, as it was then.</summary>
+    public void DiskReturned(NodeId id)
+    {
+        var substitute = _nodes[id];
+        var own = _nodes[id] = substitute.BeforeDiskLoss!;
+        if (own.Answered.CompareTo(substitute.Answered) < 0)
+            own.Answered = substitute.Answered;
+    }
+
+    /// <summary>Tells the checks that a node has lost its disk before it could vote.</summary>
+    public void HasLostNoVote(NodeId id) => _nodes[id].HasLostVotes = false;
 
     /// <summary>
     /// Tells the checks that a node begins again with a snapshot, and has forgotten everything else. It may vote.
@@ -167,7 +180,7 @@ internal sealed class ClusterChecks
         _beliefs.Sending(node, raft, message);
         if (message.Kind != MessageKind.VoteReply || !message.VoteReply.Granted)
             return;
-        if (_nodes[message.From].BeforeDiskLoss is not null)
+        if (_nodes[message.From].HasLostVotes)
             throw new InvariantViolationException("a server that has lost its disk does not vote",
                 $"{message.From} votes for {message.To} in term {message.Term}, and may have voted for another before");
         _elections.Voted(message.Term, message.To, message.From);

@@ -17,6 +17,9 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The view of the node before it lost its disk; null if it has not lost one.</summary>
     public NodeView? BeforeDiskLoss { get; init; }
 
+    /// <summary>Whether the lost disk may have had votes.</summary>
+    public bool HasLostVotes { get; set; }
+
     /// <summary>The last index of the log.</summary>
     public LogIndex LastIndex => new(_terms.Count - 1);
 

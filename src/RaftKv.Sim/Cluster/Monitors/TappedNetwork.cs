@@ -15,11 +15,23 @@ internal interface IFrameTap
 /// <summary>A network that shows the frames of each accepted connection to a tap.</summary>
 internal sealed class TappedNetwork(INetwork network, Func<IConnection, IFrameTap> tapOf) : INetwork
 {
+    /// <summary>Gets the address of each attempt to connect, and returns its tap; null: these have none.</summary>
+    public Func<string, IFrameTap>? TapOfDialled { get; init; }
+
     public IDisposable Listen(string address, Action<IConnection> accept) =>
         network.Listen(address, connection => accept(new Tapped(connection, tapOf(connection))));
 
     public ValueTask<ConnectResult> ConnectAsync(string address, CancellationToken cancellationToken) =>
-        network.ConnectAsync(address, cancellationToken);
+        TapOfDialled is null
+            ? network.ConnectAsync(address, cancellationToken)
+            : ConnectAsync(address, TapOfDialled(address), cancellationToken);
+
+    private async ValueTask<ConnectResult> ConnectAsync(
+        string address, IFrameTap tap, CancellationToken cancellationToken)
+    {
+        var result = await network.ConnectAsync(address, cancellationToken);
+        return result.Connection is { } connection ? result with { Connection = new Tapped(connection, tap) } : result;
+    }
 
     private sealed class Tapped(IConnection connection, IFrameTap tap) : IConnection, IConnectionHandler
     {

@@ -20,7 +20,7 @@ public sealed class OperatorTests
     [InlineData(false, "the operator adds node")]
     [InlineData(false, "the operator loses all nodes")]
     [InlineData(false, "the operator stops the cluster, and restores")]
-    [InlineData(true, "the operator finds the directory")]
+    [InlineData(true, "the operator adds n")]
     public void The_clients_of_etcd_get_answers_after_an_act(bool usesEtcdFlags, string act) => RequireAnswerAfter(
         act, "Range(", drawn => drawn.Etcd is not null && drawn.Operator?.UsesEtcdFlags == usesEtcdFlags);
 
