@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Maintenance;
-using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;

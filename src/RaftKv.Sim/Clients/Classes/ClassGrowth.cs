@@ -1,6 +1,5 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
-using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
