@@ -1,6 +1,5 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
-using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
@@ -29,7 +28,7 @@ internal sealed class ClassGrowth(
         foreach (var machine in all.OrderBy(_ => world.Choose.Bits("order of growth")).ToArray())
         {
             Start(machine, all);
-            world.Sleep(BlankServer.TimeToListen(machine.Options) * world.Choose.Choose("pause of growth", 4));
+            world.Sleep(BlankMember.TimeToListen(machine.Options) * world.Choose.Choose("pause of growth", 4));
         }
 
         foreach (var added in all[1..])
