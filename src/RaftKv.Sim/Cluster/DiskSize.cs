@@ -38,6 +38,9 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
         return freeBytes;
     }
 
+    /// <summary>Changes the free space, as another program on the same disk would.</summary>
+    public void LeaveFree(long bytes) => _bytes = Volume.UsedBytes + bytes;
+
     /// <summary>Records that the node may have met the limit of its disk.</summary>
     public void NoteLimit() => _hasBeenShort |= IsLimited;
 

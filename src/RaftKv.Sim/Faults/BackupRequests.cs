@@ -15,6 +15,9 @@ namespace RaftKv.Sim.Faults;
 internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.ClusterFaults.BackupEvery, Lanes.Cluster.BackupRequests)
 {
+    private const string Property = "optional work that is given up leaves no trace";
+    private const long AmpleBytes = 1L << 40;
+
     /// <summary>Lets a replica save its whole state, if its disk has room.</summary>
     public static void TakeSnapshot(Replica<KvResult> replica) => replica.Background.Run(async _ =>
     {
@@ -37,7 +40,40 @@ internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedCon
         var machine = cluster.Machines[host];
         World.Scheduler.Record(
             null, TraceKind.Fault, host, server.Group.Value, $"{machine.Host} is asked for a backup of {server.Group}");
-        machine.Host.Post(() => server.Replica.Background.Run(_ => ReadAsync(server)));
+        var shrinks = Swarm.Often(Choose, "free space shrinks");
+        machine.Host.Post(() => server.Replica.Background.Run(
+            _ => shrinks && CanBeginAtOnce(machine, server) ? ShrinkAsync(machine, server) : ReadAsync(server)));
+    }
+
+    private static bool CanBeginAtOnce(Machine machine, KvServer server) =>
+        machine.Size.SpareBytes > 0 && machine.Host.DiskFaults.CapacityBytes == long.MaxValue
+        && server.Replica is { IsStopped: false, State.IsConsistent: true, Owner.Difference: null }
+        && server.Replica.Snapshots is { IsSaving: false, CanSaveChanges: true };
+
+    /// <summary>
+    /// Lets the backup's snapshot begin on an ample disk, and then takes the free space away. A routine snapshot must
+    /// need no more room afterwards than before.
+    /// </summary>
+    private async Task ShrinkAsync(Machine machine, KvServer server)
+    {
+        var snapshots = server.Replica.Snapshots;
+        var newest = snapshots.Newest;
+        var state = server.StateMachine.State;
+        machine.Size.LeaveFree(AmpleBytes);
+        var saving = snapshots.TakeOptionalAsync();
+        machine.Size.LeaveFree(server.StateMachine.StateBytes / 8);
+        try
+        {
+            await saving;
+        }
+        catch (DiskFullException)
+        {
+            cluster.Situations.Reach(Situation.BackupRefused);
+            // A class is always saved whole, and the leader's snapshot has its own files.
+            var hasOtherCause = state.Class.IsUsed || snapshots.Newest != newest || server.StateMachine.State != state;
+            if (!snapshots.CanSaveChanges && !hasOtherCause)
+                World.Fail(Property, $"{machine.Host} must save the whole state of {server.Group} next time");
+        }
     }
 
     /// <summary>Reads only the beginning and the end. The operator's backups check the content.</summary>

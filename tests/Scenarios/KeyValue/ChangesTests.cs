@@ -1,3 +1,4 @@
+using System.Buffers;
 using RaftKv.KeyValue;
 using Xunit;
 using static RaftKv.Scenarios.KeyValue.KvCommands;
@@ -55,6 +56,43 @@ public sealed class ChangesTests
         for (var i = 0; i < 20; i++)
             Apply(KvRequest.Put("k", default));
         Assert.Equal(0, _rig.Machine.History.Drop());
+    }
+
+    [Theory]
+    [InlineData(true, 5)]
+    [InlineData(false, 5)]
+    [InlineData(false, 200)]
+    public void Changes_build_on_an_optional_cut_only_if_it_is_confirmed(bool isConfirmed, int putsMeanwhile)
+    {
+        var whole = _rig.Snapshot;
+        Change("before", puts: 1);
+        using (var cut = KvSnapshotCut.Optional(_rig.Machine.State))
+        {
+            Change("meanwhile", putsMeanwhile);
+            var written = new ArrayBufferWriter<byte>();
+            while (cut.WriteNext(written))
+                continue;
+            if (isConfirmed)
+            {
+                cut.Confirm();
+                whole = written.WrittenSpan.ToArray();
+            }
+        }
+
+        Change("after", puts: 1);
+
+        Assert.True(_rig.Machine.CanCutChanges);
+        var restored = new KvStateMachine(new KvOptions());
+        SnapshotTests.RestoreParts(restored, [whole, _rig.Changes]);
+        Assert.Equal(_rig.Machine.StateHash, restored.StateHash);
+
+        void Change(string key, int puts)
+        {
+            Apply(KvRequest.GrantLease(TimeSpan.FromHours(1)));
+            for (var put = 0; put < puts; put++)
+                Apply(KvRequest.Put(key, new byte[1_000]));
+            Apply(KvRequest.Compact(_rig.Machine.Revision));
+        }
     }
 
     [Fact]

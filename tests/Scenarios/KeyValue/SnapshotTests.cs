@@ -243,7 +243,7 @@ public sealed class SnapshotTests
         var execution = new KvExecution(state);
         state.BeginHistory();
         Run(before);
-        state.BeginChanges();
+        state.Unsaved.Restart();
         var first = state.History.End;
         Run(changes);
         var expected = new SortedDictionary<KvKey, string?>();

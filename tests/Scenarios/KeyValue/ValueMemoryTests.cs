@@ -184,7 +184,7 @@ public sealed class ValueMemoryTests
     {
         for (var key = 0; key < 200; key++)
             Put(key, 5_000);
-        _state.BeginChanges();
+        _state.Unsaved.Restart();
         for (var key = 0; key < 100; key++)
             Put(key, 10);
 
@@ -230,12 +230,12 @@ public sealed class ValueMemoryTests
         var before = (_memory.Bytes, _state.History.Kept);
         _files[0].IsFull = true;
 
-        Assert.Throws<IOException>(() => KvSnapshotCut.ForTrial(_state));
+        Assert.Throws<IOException>(() => KvSnapshotCut.Optional(_state));
 
         Assert.Equal(before, (_memory.Bytes, _state.History.Kept));
         _files[0].IsFull = false;
         Put(0, 10);
-        KvSnapshotCut.ForTrial(_state).Dispose();
+        KvSnapshotCut.Optional(_state).Dispose();
     }
 
     private static byte[] Value(int key, int length) => [.. Enumerable.Repeat((byte)key, length)];

@@ -90,6 +90,34 @@ public sealed class TightDiskScenarios
         Assert.Equal(Keys + 2, nodes[0].Server!.StateMachine.KeyCount);
     });
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(20)]
+    public void After_a_backup_that_is_given_up_the_next_snapshot_still_has_only_the_changes(int puts) => Run(lab =>
+    {
+        var nodes = Fill(lab, 1, _value);
+        var node = nodes[0];
+        var running = node.Node;
+        lab.Save(nodes);
+        lab.Ask(nodes, async clerk => await clerk.GrantLeaseAsync(TimeSpan.FromHours(1)));
+        for (var put = 0; put < puts; put++)
+            Put(lab, nodes, $"before{put}");
+        node.Size.Measured += Shrink;
+        Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
+        node.Size.Measured -= Shrink;
+        Put(lab, nodes, "after");
+
+        TakeSnapshot(lab, node);
+
+        Assert.Same(running, node.Node);
+        Assert.Contains(node.Files.Names, name => name.EndsWith("-changes", StringComparison.Ordinal));
+        node.Serve();
+        Assert.Equal(Keys + puts + 1, node.Server!.StateMachine.KeyCount);
+        Assert.Equal(1, node.Server.StateMachine.State.Leases.Count);
+
+        void Shrink() => LeaveFree(node, 5000);
+    });
+
     [Fact]
     public void An_abandoned_backup_gives_its_room_to_the_next_snapshot() => Run(lab =>
     {

@@ -2,6 +2,8 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Storage;
 using Xunit;
 
 namespace RaftKv.Scenarios.Replicas;
@@ -46,6 +48,42 @@ public sealed class SnapshotPacingTests
                 await own.ExecuteAsync(KvRequest.Put($"{key}", new byte[100]));
                 longest = rig.Now - asked > longest ? rig.Now - asked : longest;
             }
+        }
+    });
+
+    /// <summary>Both saves cut the same entry, and the check of the sweep must not take them for one.</summary>
+    [Fact]
+    public void A_paced_command_enters_a_full_log_between_two_saves() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 1)
+        {
+            Configure = each => each with { Replica = each.Replica with { MaxLogBytes = 500 } },
+            Adapt = platform => platform with { FreeDiskBytes = MeasureSlowlyAsync },
+        };
+        await cluster.StartAsync();
+        await using var clerk = cluster.NewClerk();
+        await clerk.PutAsync("k", new string('v', 1000));
+        await rig.SleepAsync(Rig.Moment);
+        var server = cluster.Leader;
+        var snapshots = server.Replica.Snapshots;
+        server.Replica.Notices.LeaderTurnEnded += new FlowLimits(server).TurnEnded;
+        rig.Host.DiskFaults.LeastFlushTime = Rig.Ms(50);
+        await clerk.PutAsync("k", "begins a snapshot" + new string('v', 1000));
+        var backup = snapshots.TakeOptionalAsync();
+        var paced = clerk.PutAsync("k", "paced");
+        await rig.SleepAsync(Rig.Ms(10));
+        await server.Replica.ReadAsync();
+        Assert.False(snapshots.Paced.IsEmpty);
+
+        await paced;
+
+        await Assert.ThrowsAsync<DiskFullException>(() => backup);
+        Assert.False(server.Replica.IsStopped);
+
+        async ValueTask<long> MeasureSlowlyAsync()
+        {
+            await rig.SleepAsync(Rig.Ms(1));
+            return 0;
         }
     });
 

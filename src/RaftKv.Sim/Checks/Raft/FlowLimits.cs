@@ -18,8 +18,8 @@ internal sealed class FlowLimits(KvServer server)
     /// <summary>A snapshot keeps the pieces of its writer, who may have had other options.</summary>
     private int _largestPiece = server.Node.Options.Storage.SnapshotChunkBytes;
 
-    /// <summary>The snapshot for which a full log waits, since when, and its last entry once that is certain.</summary>
-    private (SnapshotId Snapshot, long Since, LogIndex? Last) _full;
+    /// <summary>The save for which a full log waits, since when, and its last entry once that is certain.</summary>
+    private (int Save, long Since, LogIndex? Last) _full;
 
     public void Sending(in Message message)
     {
@@ -40,8 +40,8 @@ internal sealed class FlowLimits(KvServer server)
         }
 
         var now = server.Node.Time.GetTimestamp();
-        if (_full.Snapshot != snapshots.LastCut)
-            _full = (snapshots.LastCut, now, null);
+        if (_full.Save != snapshots.SavesBegun)
+            _full = (snapshots.SavesBegun, now, null);
         if (_raft.LastIndex > _full.Last && _raft.Log[_raft.LastIndex].Kind == EntryKind.Command)
             throw Broken($"lets its log grow to {snapshots.LogBytes} bytes, but its limit is {snapshots.MaxLogBytes}");
         // Commands that were accepted before may still wait for a turn.

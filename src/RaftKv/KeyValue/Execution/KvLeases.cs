@@ -58,6 +58,9 @@ internal sealed class KvLeases(WorkMeter work)
     /// <summary>Collects the changes since the last snapshot; <see langword="null"/> before the first one.</summary>
     public ChangedLeases? Changes { get; set; }
 
+    /// <summary>Collects the changes since the open optional cut; <see langword="null"/> without one.</summary>
+    public ChangedLeases? ChangesSinceCut { get; set; }
+
     public bool Contains(long id) => _byId.ContainsKey(id);
 
     /// <summary>All leases as they are now, with the negative ids last.</summary>
@@ -81,6 +84,7 @@ internal sealed class KvLeases(WorkMeter work)
         _terms.Add((id, ttlMs, dueMs));
         CountChange(_terms);
         Changes?.Added(id, ttlMs, dueMs);
+        ChangesSinceCut?.Added(id, ttlMs, dueMs);
         _due.Add((dueMs, id));
         Digest += DigestOf(id, ttlMs, dueMs);
     }
@@ -103,6 +107,7 @@ internal sealed class KvLeases(WorkMeter work)
         _terms.Remove((id, lease.TtlMs, lease.DueMs));
         CountChange(_terms);
         Changes?.Removed(id);
+        ChangesSinceCut?.Removed(id);
         _due.Remove((lease.DueMs, id));
         Digest -= DigestOf(id, lease.TtlMs, lease.DueMs);
     }

@@ -20,12 +20,6 @@ namespace RaftKv.KeyValue;
 internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? space)
 {
     /// <summary>
-    /// The part of the state that may change before the next snapshot must be a full one. So the changes need not stay
-    /// in memory. The history counts as state, because snapshots contain it.
-    /// </summary>
-    private const int ChangedPart = 4;
-
-    /// <summary>
     /// The compacted records that each write frees. A write adds one, and the deletion of its key may add another, so
     /// three outrun any workload.
     /// </summary>
@@ -36,8 +30,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     private long _recordsToDrop;
     private long _entriesBytes;
 
-    // The first records of the history that the next cut of changes needs, and that the open one needs.
-    private long _firstChange = long.MaxValue;
+    // The first record of the history that the open cut needs.
     private long _firstInCut = long.MaxValue;
 
     public KvState(KvOptions options)
@@ -105,11 +98,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <summary>Called when compacted records are left for <see cref="DropCompacted"/>.</summary>
     public Action? RecordsReleased { get; set; }
 
-    /// <summary>The revision of the last snapshot.</summary>
-    public long SnapshotRevision { get; private set; }
-
-    /// <summary>Whether all changes since the last snapshot are known.</summary>
-    public bool KnowsChanges => _firstChange < long.MaxValue;
+    public UnsavedChanges Unsaved => field ??= new UnsavedChanges(this, _account);
 
     /// <summary>The oldest revision that can be read.</summary>
     public long OldestRevision { get; set; }
@@ -269,8 +258,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
             return;
         }
 
-        if (KnowsChanges && HasTooManyChanges())
-            MarkChanges(long.MaxValue);
+        Unsaved.ForgetIfTooMany();
         _recordsToDrop += Sizes.DroppedRecords;
         TryFinishTidying();
     }
@@ -311,14 +299,14 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     public HistoryPin Pin(long position)
     {
         var pin = Pins.Add(position);
-        MarkChanges(_firstChange);
+        KeepNeededHistory();
         return pin;
     }
 
     public void Unpin(HistoryPin pin)
     {
         Pins.Remove(pin);
-        MarkChanges(_firstChange);
+        KeepNeededHistory();
     }
 
     /// <summary>Starts a consistent view of the entries.</summary>
@@ -327,27 +315,28 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         if (_cut is not null)
             throw new InvalidOperationException("One cut at a time.");
         _firstInCut = History.Start;
-        MarkChanges(_firstChange);
+        KeepNeededHistory();
         return _cut = HasHistory ? new PastEntries(this, History.BeginBlock()) : new FrozenEntries(Store, space);
     }
 
     /// <summary>Starts a consistent view of what has changed since the last snapshot.</summary>
     public ChangedEntries BeginCutOfChanges()
     {
-        _firstInCut = _firstChange;
-        BeginChanges();
-        var changes = new ChangedEntries(this, _firstInCut, _firstChange);
+        _firstInCut = Unsaved.FirstRecord;
+        Unsaved.Restart();
+        var changes = new ChangedEntries(this, _firstInCut, Unsaved.FirstRecord);
         _cut = changes;
         return changes;
     }
 
     public void EndCut()
     {
+        Unsaved.EndOptional(isSaved: false);
         _cut?.Drop();
         _cut = null;
         Memory.EndCut();
         _firstInCut = long.MaxValue;
-        MarkChanges(_firstChange);
+        KeepNeededHistory();
         if (IsClosed)
             space?.Close();
     }
@@ -361,25 +350,10 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
             space?.Close();
     }
 
-    /// <summary>Remembers the changes from now on, because there is a snapshot of this state.</summary>
-    public void BeginChanges()
+    /// <summary>Tells the history which compacted records snapshots and readers still need.</summary>
+    public void KeepNeededHistory()
     {
-        SnapshotRevision = Revision;
-        Leases.Changes = new ChangedLeases();
-        MarkChanges(HasHistory ? History.BeginBlock() : long.MaxValue);
-    }
-
-    private bool HasTooManyChanges()
-    {
-        var mostBytes = Math.Max(Sizes.FewChangedBytes, (MemoryBytes + History.Bytes) / ChangedPart);
-        var mostRecords = _account.Policy.SmallStoreBytes / ChangedPart / HistoryBlock.IndexBytes;
-        return History.BytesFrom(_firstChange) > mostBytes || History.CountFrom(_firstChange) > mostRecords;
-    }
-
-    private void MarkChanges(long first)
-    {
-        _firstChange = first;
-        History.Kept = Math.Min(Math.Min(first, _firstInCut), Pins.FirstPosition);
+        History.Kept = Math.Min(Math.Min(Unsaved.FirstRecord, _firstInCut), Pins.FirstPosition);
         if (History.CanDrop)
             RecordsReleased?.Invoke();
     }

@@ -294,7 +294,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     public ISnapshotCut Cut() => new KvSnapshotCut(_state, isChanges: false);
 
     /// <inheritdoc/>
-    public bool CanCutChanges => _state.KnowsChanges && !_state.Class.IsUsed;
+    public bool CanCutChanges => _state.Unsaved.AreKnown && !_state.Class.IsUsed;
 
     /// <inheritdoc/>
     public ISnapshotCut CutChanges() => new KvSnapshotCut(_state, isChanges: true);

@@ -8,7 +8,7 @@ namespace RaftKv.KeyValue;
 /// Writes a state as it was when this object was created, or what had changed since the last one, block by block (see
 /// <see cref="KvSnapshot"/>). Only the small parts of sessions are copied at once.
 /// </summary>
-internal sealed class KvSnapshotCut : ISnapshotCut
+internal sealed class KvSnapshotCut : IOptionalCut
 {
     private readonly KvState _state;
     private readonly IEntriesCut _entries;
@@ -24,7 +24,7 @@ internal sealed class KvSnapshotCut : ISnapshotCut
     private readonly Task<ClassImage?>? _class;
     private int _classBytes;
 
-    public KvSnapshotCut(KvState state, bool isChanges, bool isTrial = false)
+    public KvSnapshotCut(KvState state, bool isChanges, bool isOptional = false)
     {
         _state = state;
         var changedLeases = isChanges && SnapshotParts.AreIn(state) ? state.Leases.Changes : null;
@@ -32,7 +32,7 @@ internal sealed class KvSnapshotCut : ISnapshotCut
         var (entries, record) = ((long)state.Store.Count, state.History.Start);
         if (isChanges)
         {
-            entries = state.SnapshotRevision;
+            entries = state.Unsaved.SnapshotRevision;
             _changes = state.BeginCutOfChanges();
             _entries = _changes;
             record = Math.Max(record, _changes.First);
@@ -41,9 +41,10 @@ internal sealed class KvSnapshotCut : ISnapshotCut
         else
         {
             _entries = state.BeginCut();
-            // A trial gives no snapshot, so the changes since the last one must stay known.
-            if (!isTrial)
-                state.BeginChanges();
+            if (isOptional)
+                state.Unsaved.BeginOptional();
+            else
+                state.Unsaved.Restart();
             _parts = new([WriteEntries, WriteSessions, WriteHistory]);
         }
 
@@ -65,13 +66,13 @@ internal sealed class KvSnapshotCut : ISnapshotCut
 
     private int BlockBytes => _state.Sizes.SnapshotBlockBytes;
 
-    /// <summary>Begins a cut that only measures a full snapshot.</summary>
+    /// <summary>Begins a cut of the whole state that may be given up.</summary>
     /// <exception cref="IOException">The scratch file has failed. The state can go on.</exception>
-    public static KvSnapshotCut ForTrial(KvState state)
+    public static KvSnapshotCut Optional(KvState state)
     {
         try
         {
-            return new KvSnapshotCut(state, isChanges: false, isTrial: true);
+            return new KvSnapshotCut(state, isChanges: false, isOptional: true);
         }
         catch (IOException)
         {
@@ -98,6 +99,8 @@ internal sealed class KvSnapshotCut : ISnapshotCut
         EndBlock(_hash, writer);
         return false;
     }
+
+    public void Confirm() => _state.Unsaved.EndOptional(isSaved: true);
 
     public void Dispose()
     {

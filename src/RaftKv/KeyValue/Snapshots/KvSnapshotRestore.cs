@@ -50,7 +50,7 @@ internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, A
     {
         RequireCompleteBlocks();
         var state = _reader.Complete();
-        state.BeginChanges();
+        state.Unsaved.Restart();
         replace(state);
     }
 

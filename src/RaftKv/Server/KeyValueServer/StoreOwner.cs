@@ -34,7 +34,7 @@ internal sealed class StoreOwner(
 
     public void DropState() => machine.Drop();
 
-    public ISnapshotCut CutForTrial() => KvSnapshotCut.ForTrial(machine.State);
+    public IOptionalCut CutOptional() => KvSnapshotCut.Optional(machine.State);
 
     public ValueTask<bool> WaitUntilWritableAsync(ISnapshotCut cut) => ((KvSnapshotCut)cut).WaitAsync();
 

@@ -41,10 +41,8 @@ internal interface IReplicaOwner
     /// <summary>Frees the old state. The snapshot that replaces it is complete, verified and durable by then.</summary>
     void DropState() => throw new NotSupportedException();
 
-    /// <summary>
-    /// Cuts the whole state without forgetting its changes, to measure it; <see langword="null"/>: it cannot.
-    /// </summary>
-    ISnapshotCut? CutForTrial() => null;
+    /// <summary>Cuts the whole state without forgetting its changes; <see langword="null"/>: it cannot.</summary>
+    IOptionalCut? CutOptional() => null;
 
     /// <summary>Waits until a cut of the state machine is ready to be written.</summary>
     /// <returns>False if it cannot be written. Then the log must stay.</returns>

@@ -50,7 +50,10 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>How many of those have had no room.</summary>
     public int GivenUp { get; private set; }
 
-    /// <summary>The snapshot that was begun or restored last.</summary>
+    /// <summary>How many snapshots and measurements have begun. Several in a row may cut the same entry.</summary>
+    public int SavesBegun { get; private set; }
+
+    /// <summary>The snapshot that was begun or restored last, unless it was given up.</summary>
     public SnapshotId LastCut => _lastCut;
 
     /// <summary>
@@ -86,6 +89,9 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     /// <inheritdoc cref="Persister.SnapshotInForce"/>
     public SnapshotId InForce => persister.SnapshotInForce;
+
+    /// <summary>Whether the next routine snapshot needs room only for the changes.</summary>
+    public bool CanSaveChanges => machine.CanCutChanges && persister.CanExtend(_lastCut);
 
     private SnapshotId AppliedId => new(replica.Applied, raft.Log.TermAt(replica.Applied));
 
@@ -213,17 +219,18 @@ internal sealed class ReplicaSnapshots<TResult>(
     }
 
     /// <summary>
-    /// Measures a full snapshot without writing it. After a real attempt that fails, the next snapshot must be full,
-    /// too. That one would stop the node, although the disk has room for the changes.
+    /// Measures a full snapshot without writing it. A real attempt would fill the disk before it fails, and the
+    /// node's other groups may need that room meanwhile.
     /// </summary>
     private async Task RequireRoomAsync()
     {
         if (!machine.CanCutChanges)
             return;
         IsSaving = IsSavingOptional = true;
+        SavesBegun++;
         try
         {
-            if (replica.Owner.CutForTrial() is not { } state)
+            if (replica.Owner.CutOptional() is not { } state)
                 return;
             using var cut = new ReplicaCut(raft.ConfigurationAt(replica.Applied), state);
             var piece = new ArrayBufferWriter<byte>();
@@ -242,6 +249,19 @@ internal sealed class ReplicaSnapshots<TResult>(
         {
             IsSaving = IsSavingOptional = false;
             replica.ScheduleTurn();
+        }
+    }
+
+    /// <summary>A cut may move values to the scratch file, and so meet the full disk before the snapshot.</summary>
+    private IOptionalCut? CutOptional()
+    {
+        try
+        {
+            return replica.Owner.CutOptional();
+        }
+        catch (IOException full) when (DiskFullException.IsCauseOf(full))
+        {
+            throw new DiskFullException(full.Message);
         }
     }
 
@@ -283,15 +303,21 @@ internal sealed class ReplicaSnapshots<TResult>(
         var wasSaving = IsSaving;
         IsSaving = true;
         IsSavingOptional = mustBeFull;
+        SavesBegun++;
         Moments.Reach(Moment.SnapshotCut);
+        var baseOfChanges = _lastCut;
         try
         {
             if (wasSaving || !replica.State.IsConsistent)
                 throw new InvariantViolationException(
                     "one cut of a consistent state", $"{snapshot} at {replica.State.Stage}; saving: {wasSaving}");
-            var isChanges = !mustBeFull && machine.CanCutChanges && persister.CanExtend(_lastCut);
+            var isChanges = !mustBeFull && CanSaveChanges;
             _lastCut = snapshot;
-            var state = isChanges ? machine.CutChanges() : machine.Cut();
+            var optional = room is null ? null : CutOptional();
+            // Any other cut lets the state machine forget its changes.
+            if (optional is null)
+                baseOfChanges = SnapshotId.None;
+            var state = optional ?? (isChanges ? machine.CutChanges() : machine.Cut());
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
             if (!isChanges && room is null)
                 await TakeRoomFromClientAsync();
@@ -301,6 +327,7 @@ internal sealed class ReplicaSnapshots<TResult>(
             var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, room);
             if (replica.IsStopped)
                 return;
+            optional?.Confirm();
             // Nothing is written if the leader has sent this snapshot, or a later one is in force.
             if (bytes is not null)
                 notices.SnapshotSaved(snapshot, bytes.Value);
@@ -315,8 +342,9 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
         catch (DiskFullException)
         {
-            // The state machine counts its changes from this cut, so the next snapshot must be full.
-            _lastCut = SnapshotId.None;
+            // The leader's snapshot may have replaced the state meanwhile.
+            if (_lastCut == snapshot)
+                _lastCut = baseOfChanges;
             throw;
         }
         catch (Exception fault)
