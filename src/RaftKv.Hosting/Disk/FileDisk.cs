@@ -20,6 +20,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly OpenDirectory _data;
     private readonly OpenDirectory _log;
     private readonly OpenFiles _openFiles = new();
+    private readonly FreeSpace _freeSpace;
     private readonly DiskThread _thread;
     private int _scratchFiles;
     private bool _hasBegunStage;
@@ -45,6 +46,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
 
         _data = new OpenDirectory(_paths.Data);
         _log = _paths.IsSplit ? new OpenDirectory(_paths.Log) : _data;
+        _freeSpace = new FreeSpace(_paths.Data);
         _thread = new DiskThread("disk " + directory, loop);
     }
 
@@ -140,18 +142,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     /// <summary>The free space in the data directory; the largest number if the system does not say it.</summary>
     public async ValueTask<long> FreeBytesAsync()
     {
-        var bytes = long.MaxValue;
-        await _thread.RunAsync(() =>
-        {
-            try
-            {
-                bytes = new DriveInfo(_paths.Data).AvailableFreeSpace;
-            }
-            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
-            {
-                // A write that finds no room says so, too.
-            }
-        });
+        var bytes = FreeSpace.Unknown;
+        await _thread.RunAsync(() => bytes = _freeSpace.Measure());
         return bytes;
     }
 

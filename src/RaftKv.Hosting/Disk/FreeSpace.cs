@@ -1,0 +1,61 @@
+namespace RaftKv.Hosting.Disk;
+
+/// <summary>Measures how many more bytes this process can write to a directory.</summary>
+internal sealed class FreeSpace(string directory)
+{
+    /// <summary>The result if the system does not say it. Then only a write finds out that the disk is full.</summary>
+    public const long Unknown = long.MaxValue;
+
+    // ext4 counts 2 % of its blocks as free, up to 16 MiB, but gives them not even to root. The size that it reports
+    // lacks its own tables, so that is a larger part of it.
+    private const long MostInternalBytes = 16 << 20;
+    private const int InternalPart = 40;
+
+    private const string UserMap = "/proc/self/uid_map";
+
+    private bool? _mayUseReserve;
+
+    /// <summary>Interprets the figures of a file system.</summary>
+    /// <param name="total">Its size. That is 0 for ramfs, tmpfs without a limit, and some FUSE drivers.</param>
+    /// <param name="available">The free bytes for every user.</param>
+    /// <param name="reserved">The further free bytes, if this process may use the reserve of root.</param>
+    public static long UsableBytes(long total, long available, long reserved)
+    {
+        if (total <= 0 || available < 0)
+            return Unknown;
+        var internalBytes = Math.Min(MostInternalBytes, total / InternalPart);
+        return available + Math.Max(0, reserved - internalBytes);
+    }
+
+    public long Measure()
+    {
+        try
+        {
+            var drive = new DriveInfo(directory);
+            var available = drive.AvailableFreeSpace;
+            var reserved = drive.TotalFreeSpace - available;
+            if (reserved > 0)
+                _mayUseReserve ??= IsRootOfMachine() && HasReserveForRoot(drive.DriveFormat);
+            return UsableBytes(drive.TotalSize, available, _mayUseReserve == true ? reserved : 0);
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
+        {
+            return Unknown;
+        }
+    }
+
+    /// <summary>
+    /// An overlay reports the file system below it. Others, such as btrfs, count space as free that no file can get.
+    /// </summary>
+    private static bool HasReserveForRoot(string format) =>
+        format is "ext2" or "ext3" or "ext4" or "overlay" or "overlayfs";
+
+    /// <summary>The root of a rootless container is an ordinary user for the file system.</summary>
+    private static bool IsRootOfMachine()
+    {
+        if (!OperatingSystem.IsLinux() || !Environment.IsPrivilegedProcess)
+            return false;
+        return !File.Exists(UserMap)
+            || File.ReadAllText(UserMap).Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["0", "0", ..];
+    }
+}
