@@ -39,6 +39,8 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
         if (rig.Settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false }
             && configuration.SideGroups == 0)
             new LongWriteCheck(rig).Run();
+        if (rig.Settings.Place == BottleneckPlace.MemberLinks)
+            new LatencyCheck(rig).Run();
         new FullLoadCheck(rig).Run();
         // An older follower takes entries of this length for silence.
         if (rig.Settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false })

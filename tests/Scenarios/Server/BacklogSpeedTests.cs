@@ -1,3 +1,4 @@
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using Xunit;
 
@@ -41,6 +42,42 @@ public sealed class BacklogSpeedTests
             return lab.Rig.Now - began;
         }
     }
+
+    [Theory]
+    [InlineData(1000)]
+    [InlineData(1013)]
+    [InlineData(1047)]
+    public void Writes_keep_their_rate_when_only_a_distant_follower_is_left(int pauseAtMs) => BacklogLab.Run(
+        async lab =>
+        {
+            const int RoundTripMs = 260;
+            lab.LimitLink(lab.Followers[0], int.MaxValue, roundTripMs: 10);
+            lab.LimitLink(lab.Followers[1], int.MaxValue, RoundTripMs);
+            lab.Rig.World.After(Rig.Ms(pauseAtMs), lab.Cluster.HostOf(lab.Followers[0]).Pause);
+            List<Task<TimeSpan>> puts = [];
+            while (puts.Count < 500)
+            {
+                puts.Add(TimePutAsync());
+                await lab.Rig.SleepAsync(Rig.Ms(10));
+            }
+
+            var times = await Task.WhenAll(puts);
+
+            Assert.InRange(times.Max().TotalMilliseconds, RoundTripMs, 4 * RoundTripMs);
+            Assert.InRange(times[^100..].Max().TotalMilliseconds, RoundTripMs, 1.2 * RoundTripMs);
+
+            async Task<TimeSpan> TimePutAsync()
+            {
+                var began = lab.Rig.Now;
+                await lab.PutAsync("k", 8000);
+                return lab.Rig.Now - began;
+            }
+        },
+        options =>
+        {
+            var raft = options.Replica.Raft with { ElectionTimeout = Rig.Ms(1000) };
+            return options with { Replica = options.Replica with { Raft = raft } };
+        });
 
     private static KvServerOptions WithoutWindow(KvServerOptions options)
     {
