@@ -31,7 +31,6 @@ internal sealed class AccountsProcess : IDisposable
                 ["DOTNET_gcServer"] = "1",
                 ["DOTNET_GCHeapHardLimit"] = $"{HeapBytes:x}",
                 ["DOTNET_GCGen0MaxBudget"] = "0",
-                ["DOTNET_GCGen1MaxBudget"] = "0",
                 ["DOTNET_GCLOHThreshold"] = $"{85_000:x}",
             },
         })!;

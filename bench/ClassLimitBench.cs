@@ -73,7 +73,6 @@ internal static class ClassLimitBench
                 [ServerVariable] = directory,
                 ["DOTNET_GCHeapHardLimit"] = $"{768 << 20:x}",
                 ["DOTNET_GCGen0MaxBudget"] = "0",
-                ["DOTNET_GCGen1MaxBudget"] = "0",
             },
         })!;
 

@@ -90,6 +90,7 @@ internal sealed class ClassHostOptions
                 $"Start must be one of {string.Join(", ", Enum.GetNames<ClassStart>())}, but is '{start}'.");
         var options = new ClassHostOptions();
         section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
+        options.RestoreDefaults(section);
         // The binder cannot tell a missing section from an empty one, which admits no client.
         options.Permissions = section.GetChildren().FirstOrDefault(
             child => child.Key.Equals(nameof(Permissions), StringComparison.OrdinalIgnoreCase));
@@ -155,6 +156,17 @@ internal sealed class ClassHostOptions
         };
         server.Validate();
         return NodeMemory.Fit(server);
+    }
+
+    /// <summary>A null means that an option is not set, as for a node. The binder assigns it, or else a zero.</summary>
+    private void RestoreDefaults(IConfiguration section)
+    {
+        var defaults = new ClassHostOptions();
+        foreach (var option in typeof(ClassHostOptions).GetProperties())
+        {
+            if (option.CanWrite && section[option.Name] is null)
+                option.SetValue(this, option.GetValue(defaults));
+        }
     }
 
     private HistoryOptions? History() =>

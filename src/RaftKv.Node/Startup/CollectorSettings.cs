@@ -3,7 +3,7 @@ using RaftKv.Terminals;
 namespace RaftKv.Node.Startup;
 
 /// <summary>
-/// The garbage collector's settings. This program has those of a node, in its project file: with small budgets it
+/// The garbage collector's settings. This program has those of a node, in its project file: with a small budget it
 /// collects more often, and each pause is short enough for heartbeats. A measured client does better with the runtime's
 /// own settings. The runtime reads them only when it starts, so the client starts itself again.
 /// </summary>
@@ -12,7 +12,7 @@ internal static class CollectorSettings
     /// <summary>The memory of a busy node beside its heap: the runtime, compiled code and stacks.</summary>
     private const long BesideHeapBytes = 128L << 20;
 
-    private static readonly string[] _names = ["DOTNET_GCGen0MaxBudget", "DOTNET_GCGen1MaxBudget"];
+    private const string BudgetVariable = "DOTNET_GCGen0MaxBudget";
 
     /// <summary>
     /// Starts this program again in the same process, with the runtime's own settings. Returns if that was done, or if
@@ -20,8 +20,10 @@ internal static class CollectorSettings
     /// </summary>
     public static void Reset(string[] arguments)
     {
-        if (_names.All(name => Environment.GetEnvironmentVariable(name) is null))
-            ProcessRestart.Try([.. NodeProcess.Program, .. arguments], _names.ToDictionary(name => name, _ => "0"));
+        if (Environment.GetEnvironmentVariable(BudgetVariable) is not null)
+            return;
+        var variables = new Dictionary<string, string> { [BudgetVariable] = "0" };
+        ProcessRestart.Try([.. NodeProcess.Program, .. arguments], variables);
     }
 
     /// <summary>

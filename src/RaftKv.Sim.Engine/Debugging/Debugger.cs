@@ -54,7 +54,8 @@ internal sealed class Debugger(SimWorld world, TimeSpan from, TextReader input, 
                 _stops = () => world.Trace.Lines.Skip(_shown).Any(
                     line => line.ToString().Contains(text, StringComparison.Ordinal));
                 return true;
-            case ["at", var text] when double.TryParse(text, CultureInfo.InvariantCulture, out var seconds):
+            case ["at", var text]
+                when double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var seconds):
                 _stops = () => world.Now.TotalSeconds >= seconds;
                 return true;
             case ["branch", var text] when ulong.TryParse(text, out var future) && future > 0:

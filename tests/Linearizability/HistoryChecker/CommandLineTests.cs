@@ -53,6 +53,8 @@ public sealed class CommandLineTests : IDisposable
     [InlineData("unknown option '--bogus' for generate", "generate", "--bogus", "3", "file")]
     [InlineData("unknown option '-x' for score", "score", "table.tsv", "-x")]
     [InlineData("--budget: 'soon' is not a time", "check", "--budget", "soon", "file")]
+    [InlineData("--budget: '1,5s' is not a time", "check", "--budget", "1,5s", "file")]
+    [InlineData("--memory: '1,5G' is not a size", "check", "--memory", "1,5G", "file")]
     [InlineData("--fault must be one of None, Stale", "generate", "--fault", "Foo", "file")]
     [InlineData("--fault must be one of", "generate", "--fault", "99", "file")]
     [InlineData("--unknown must be a whole number from 0 to 100, not '101'", "generate", "--unknown", "101", "file")]

@@ -64,7 +64,7 @@ internal sealed class BudgetOptions(bool hasDefaults = false)
         {
             var amount = text.AsSpan(0, Math.Max(0, text.Length - suffix.Length));
             if (text.EndsWith(suffix, StringComparison.Ordinal)
-                && double.TryParse(amount, CultureInfo.InvariantCulture, out var number)
+                && double.TryParse(amount, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)
                 && number is > 0 and < 1_000_000)
             {
                 return number * factor;
