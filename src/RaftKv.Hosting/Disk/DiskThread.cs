@@ -41,7 +41,7 @@ internal sealed class DiskThread : IDisposable
     {
         _loop = loop;
         _loop.BetweenTurns = RunBetweenTurns;
-        new Thread(Run) { Name = name, IsBackground = true }.UnsafeStart();
+        loop.Cultures.CreateThread(name, Run).UnsafeStart();
     }
 
     /// <summary>What happens to the queued operations next.</summary>

@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Hosting.Sockets;
+using RaftKv.Hosting.Threading;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -47,6 +48,8 @@ internal sealed partial class HostedNode : IDisposable
         if (FileHandleMonitor.StartProblem is { } problem)
             throw new IOException(problem);
         _handles = new FileHandleMonitor(platform.Time, reason => StoppedBy(_log, reason));
+        if (options.Server.KeyValue.Class is { } hosted)
+            WarnOfOwnCultures(hosted.Name);
         var store = await StoreNode.StartAsync(options, platform);
         Certificates?.Expect(HostPort.Parse(store.Options.Address).Host);
         Inform(store.Server.Node.Health);
@@ -64,6 +67,22 @@ internal sealed partial class HostedNode : IDisposable
 
     [LoggerMessage(3, LogLevel.Critical, "stopped: {Reason}")]
     private static partial void StoppedBy(ILogger logger, string reason);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "{Class} runs in the cultures {Own} of the code that has started the host, but the defaults of the process are "
+        + "{Defaults}. If it parses or formats by them, every server and every replay needs the same ones. Let the "
+        + "class name its culture in each such call",
+        EventName = "OwnCultures")]
+    private static partial void LogOwnCultures(ILogger logger, string @class, string own, string defaults);
+
+    private void WarnOfOwnCultures(string hosted)
+    {
+        var own = ThreadCultures.Current.Describe();
+        var defaults = ThreadCultures.FindDefault().Describe();
+        if (own != defaults)
+            LogOwnCultures(_log, hosted, own, defaults);
+    }
 
     private void Inform(NodeHealth health)
     {

@@ -35,11 +35,13 @@ internal sealed class LoopThread : NodeLoop, IThreadedLoop, IDisposable
         _poller = OperatingSystem.IsLinux() && !isPortable ? new SocketPoller(this) : new SignalPoller();
         Timers = new LoopTimers(this, clock ?? TimeProvider.System);
         Turns = new TurnDurations(TimeProvider.System);
-        var thread = new Thread(Run) { Name = name, IsBackground = true };
+        var thread = Cultures.CreateThread(name, Run);
         _threadId = thread.ManagedThreadId;
-        // The loop serves all callers, so it must not inherit the trace and the log scopes of its creator.
         thread.UnsafeStart();
     }
+
+    /// <summary>The cultures of the loop's creator. Each thread that runs the loop must have them.</summary>
+    public ThreadCultures Cultures { get; } = ThreadCultures.Current;
 
     /// <summary>The clock whose timers run on this loop.</summary>
     public LoopTimers Timers { get; }

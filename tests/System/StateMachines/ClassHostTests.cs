@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
@@ -63,6 +64,27 @@ public sealed class ClassHostTests : IDisposable
         Assert.Equal(8, await client.CallAsync(c => c.Add(1)));
         Assert.Single(log.Lines, line => line.Contains("both have the cluster id", StringComparison.Ordinal));
         await host.StopAsync();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_culture_that_differs_from_the_default_is_a_warning(bool differs)
+    {
+        var culture = (CultureInfo)CultureInfo.CurrentCulture.Clone();
+        if (differs)
+            culture.NumberFormat.NumberDecimalSeparator = ";";
+        CultureInfo.CurrentCulture = culture;
+        var log = new Rpc.FakeLogger();
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddSingleton<ILoggerFactory>(log);
+        builder.Services.AddReplicated<VersionedCounter>(Options(1, members: 1, "Start=Init"));
+        using var host = builder.Build();
+
+        await host.StartAsync();
+        await host.StopAsync();
+
+        Assert.Equal(differs, log.Lines.Any(line => line.Contains("runs in the cultures", StringComparison.Ordinal)));
     }
 
     [Fact]
