@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Server;
@@ -40,6 +41,8 @@ internal sealed class LogRoom(Replica<KvResult> replica, LinkWindow window)
 
     public void Take(WriteLane lane, long bytes)
     {
+        if (Assertions.AreOn && replica is { HasWaiting: false, IsStopped: false } && _lanes[(int)lane] != default)
+            throw Assertions.Failed($"the lane {lane} counts {_lanes[(int)lane]}, but no proposal waits");
         _lanes[(int)lane].Entries++;
         _lanes[(int)lane].Bytes += bytes;
     }
@@ -48,6 +51,8 @@ internal sealed class LogRoom(Replica<KvResult> replica, LinkWindow window)
     {
         _lanes[(int)lane].Entries--;
         _lanes[(int)lane].Bytes -= bytes;
+        if (Assertions.AreOn && _lanes[(int)lane] is not ((0, 0) or { Entries: > 0, Bytes: > 0 }))
+            throw Assertions.Failed($"the lane {lane} counts {_lanes[(int)lane]} as its entries and bytes");
     }
 
     /// <summary>Whatever the bottleneck is, more than twice of what the core sends ahead would only wait.</summary>

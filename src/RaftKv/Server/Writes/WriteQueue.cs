@@ -116,7 +116,18 @@ internal sealed class WriteQueue
         if (write.Key is { } key)
             _places.Remove(key);
         Count--;
+        if (Assertions.AreOn)
+            AssertCounters(lane);
         return write;
+    }
+
+    private void AssertCounters(Lane lane)
+    {
+        var writes = _lanes.Sum(static each => each.Writes.Count);
+        if (Count != writes || _places.Count > writes)
+            throw Assertions.Failed($"{writes} writes wait, but {Count} are counted, and {_places.Count} have places");
+        if (lane.MemoryBytes < 0 || (lane.Writes.Count == 0 && lane.MemoryBytes > 0))
+            throw Assertions.Failed($"a lane with {lane.Writes.Count} writes counts {lane.MemoryBytes} bytes");
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
