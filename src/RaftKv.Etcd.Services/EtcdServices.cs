@@ -41,7 +41,10 @@ internal sealed class EtcdServices : IDisposable
         string url = "", PeerUrls? peers = null, IClerkObserver? observer = null)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
-        _member = new MemberState(server.Replica, server.Node.Time, node.Replica.Raft.ElectionTimeout);
+        _member = new MemberState(server.Replica, server.Node.Time, node.Replica.Raft.ElectionTimeout)
+        {
+            Removal = server.Removal,
+        };
         _store = new Store(server, node, platform, limits, _member, observer);
         _endings = new EndingQueue(server.Turns.Watches);
         var memory = new ExitMemory(server.Node.Memory, server.Evictor, server.Node.Rpc.RefusalCounts, limits);
@@ -50,8 +53,7 @@ internal sealed class EtcdServices : IDisposable
         _others = new OtherMembers(_store, url);
         _rules = ClerkAccess.Apply(server, platform);
         _users = new UserDirectory(_rules, _store, _others);
-        _memberRules = new MemberRules(_store, node, _rules);
-        _member.AskWhetherRemoved = _memberRules.IsRemovedAsync;
+        _memberRules = new MemberRules(_store, _rules);
         var access = new CallAccess(_store, _rules);
         var leases = new LeaseService(_store, access);
         var queue = new WaitingQueue(_store, leases, access);
@@ -138,7 +140,6 @@ internal sealed class EtcdServices : IDisposable
         _answers.Dispose();
         _events.Dispose();
         _users.Dispose();
-        _others.Dispose();
         _store.Reads.Dispose();
         _store.Clerk.Dispose();
     }

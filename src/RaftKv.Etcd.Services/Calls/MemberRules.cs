@@ -7,7 +7,7 @@ using RaftKv.Server;
 namespace RaftKv.Etcd.Calls;
 
 /// <summary>The refusals of a member. Most apply only with <see cref="EtcdLimits.HasEtcdFlags"/>.</summary>
-internal sealed class MemberRules(Store store, KvServerOptions node, UserRules users)
+internal sealed class MemberRules(Store store, UserRules users)
 {
     /// <summary>As in etcd, a learner with this share of the log is in sync.</summary>
     private const double ReadyShare = 0.9;
@@ -65,26 +65,10 @@ internal sealed class MemberRules(Store store, KvServerOptions node, UserRules u
         if (!Apply)
             return;
         var needed = Raft.CommitIndex.Value * ReadyShare;
-        if (await AskAsync([learner.Address]) is not [{ Status: { } status }] || status.Commit.Value + 1 < needed)
+        var channels = new MemberChannels(store.Node, GroupId.First);
+        var status = await channels.AskStatusAsync(learner, Raft.Options.MemberCallTimeout);
+        // Clients repeat a promotion after this error.
+        if (status is null || status.Commit.Value + 1 < needed)
             throw Failures.LearnerNotInSync();
-    }
-
-    /// <summary>Asks the others whether they have removed this member while it was down or cut off.</summary>
-    /// <remarks>A node that waits to be added knows no others.</remarks>
-    public async Task<bool> IsRemovedAsync()
-    {
-        var self = Raft.Id;
-        var others = Raft.Configuration.Members.Where(member => member.Id != self).Select(member => member.Address);
-        var answers = await AskAsync([.. others]);
-        // Ids are never used twice, so a committed configuration that has passed this one is final.
-        return answers.Any(answer => answer.Status is { Configuration: var members } status
-            && status.ConfigurationIndex <= status.Commit && members.HighestId >= self
-            && members.Find(self) is null);
-    }
-
-    private async Task<ServerAnswer[]> AskAsync(string[] addresses)
-    {
-        await using var calls = new MemberCalls(store.Platform, node);
-        return await calls.AskAsync(addresses, store.Node.Founding, store.Node.Incarnation);
     }
 }

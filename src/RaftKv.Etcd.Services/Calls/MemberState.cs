@@ -18,7 +18,6 @@ internal sealed class MemberState : IDisposable
     private CancellationTokenSource _leaderLost = new();
     private int _timeouts;
     private bool _isArmed;
-    private bool _isAsking;
 
     public MemberState(Replica<KvResult> replica, TimeProvider time, TimeSpan electionTimeout)
     {
@@ -40,8 +39,8 @@ internal sealed class MemberState : IDisposable
     /// <summary>Ends when the removal of this member is committed, or when it stops.</summary>
     public CancellationToken Ended => _ended.Token;
 
-    /// <summary>Asks the other members whether they have removed this one.</summary>
-    public Func<Task<bool>>? AskWhetherRemoved { get; set; }
+    /// <summary>Knows of a removal that this member has missed.</summary>
+    public RemovalCheck? Removal { get; init; }
 
     /// <summary>Raised once, when this member learns that its removal is committed.</summary>
     public event Action? Removed;
@@ -72,33 +71,17 @@ internal sealed class MemberState : IDisposable
         Removed?.Invoke();
     }
 
-    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
-    private async void AskOthers()
-    {
-        if (_isAsking || _ended.IsCancellationRequested || AskWhetherRemoved is null)
-            return;
-        _isAsking = true;
-        if (await AskWhetherRemoved())
-        {
-            _replica.Notices.MissedRemoval();
-            Leave();
-        }
-
-        _isAsking = false;
-    }
-
     private void Check()
     {
         _isArmed = false;
         var raft = _replica.Raft;
-        if (raft.IsRemoved && raft.ConfigurationIndex <= raft.CommitIndex)
+        if ((raft.IsRemoved && raft.ConfigurationIndex <= raft.CommitIndex) || Removal is { IsRemoved: true })
             Leave();
         _timeouts = HasLeader ? 0 : _timeouts + 1;
         if (_timeouts >= TimeoutsWithoutLeader)
         {
             (var lost, _leaderLost) = (_leaderLost, new CancellationTokenSource());
             lost.Cancel();
-            AskOthers();
         }
 
         ArmIfInDoubt();

@@ -121,7 +121,7 @@ internal sealed class LocalReads(
 
     private async ValueTask<KvReply> TryBarrierAsync()
     {
-        while (replica is { Raft.IsReplacingLeader: true, IsStopped: false })
+        while (replica is { Raft.AwaitsLeader: true, IsStopped: false })
             await replica.NextLeader.WaitAsync();
         var outcome = await replica.ReadAsync();
         return new KvReply(outcome.Status == ReadStatus.Ready ? KvStatus.Ok : KvStatus.NotLeader);

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 using RaftKv.Consensus;
-using RaftKv.Rpc;
+using RaftKv.Server;
 using RaftKv.Wire;
 
 namespace RaftKv.Etcd.Services;
@@ -9,7 +9,7 @@ namespace RaftKv.Etcd.Services;
 /// <summary>
 /// Asks the other members where their etcd API is, and whether they have applied a revision, and answers them.
 /// </summary>
-internal sealed class OtherMembers : IDisposable
+internal sealed class OtherMembers
 {
     /// <summary>Answers an empty request with the URL. <c>raftkv client</c> asks for it, too.</summary>
     public static readonly ServiceId Service = new(2379);
@@ -17,7 +17,7 @@ internal sealed class OtherMembers : IDisposable
     private readonly Store _store;
     private readonly TimeSpan _timeout;
     private readonly ReadOnlyMemory<byte> _own;
-    private readonly Dictionary<string, RpcChannel> _channels = [];
+    private readonly MemberChannels _channels;
     private readonly Dictionary<string, string> _urls = [];
 
     /// <param name="store">This member's store.</param>
@@ -26,6 +26,7 @@ internal sealed class OtherMembers : IDisposable
     {
         (_store, _own) = (store, Encoding.UTF8.GetBytes(own));
         _timeout = store.AttemptTimeout;
+        _channels = new MemberChannels(store.Node, GroupId.First);
         store.Node.Serve(Service, (_, request) => AnswerAsync(request));
         store.Replica.Notices.Changed += ForgetFormerAddresses;
     }
@@ -55,21 +56,11 @@ internal sealed class OtherMembers : IDisposable
             await answer;
     }
 
-    public void Dispose()
-    {
-        foreach (var channel in _channels.Values)
-            channel.Dispose();
-    }
-
     private void ForgetFormerAddresses()
     {
         var present = _store.Replica.Raft.Configuration.Members.Select(member => member.Address);
-        foreach (var address in _channels.Keys.Except(present).ToArray())
-        {
+        foreach (var address in _urls.Keys.Except(present).ToArray())
             _urls.Remove(address);
-            _channels.Remove(address, out var channel);
-            channel?.Dispose();
-        }
     }
 
     private async Task<string> AskUrlAsync(Member member) =>
@@ -77,20 +68,9 @@ internal sealed class OtherMembers : IDisposable
             ? _urls[member.Address] = Encoding.UTF8.GetString(answer.Span)
             : "";
 
-    private async Task<ReadOnlyMemory<byte>?> AskAsync(Member member, ReadOnlyMemory<byte> request)
-    {
-        if (!_channels.TryGetValue(member.Address, out var channel))
-        {
-            _channels[member.Address] = channel = new RpcChannel(
-                _store.Platform, _store.Node.AsClient, member.Address, NodeId.None,
-                new RpcOptions().ForOneCall(_timeout));
-        }
-
-        var route = new Route(Service, GroupId.First);
-        var result = await channel.CallAsync(route, request, _timeout, CancellationToken.None);
-        // Otherwise the member does not respond, does not serve the etcd API, or belongs to another cluster.
-        return result.Outcome == RpcOutcome.Replied ? result.Body : (ReadOnlyMemory<byte>?)null;
-    }
+    /// <returns>Null if the member does not respond, lacks the etcd API, or belongs to another cluster.</returns>
+    private Task<ReadOnlyMemory<byte>?> AskAsync(Member member, ReadOnlyMemory<byte> request) =>
+        _channels.AskAsync(member, Service, request, _timeout);
 
     /// <summary>Answers with the URL, after this member has applied the revision that the request may name.</summary>
     private async Task<ReadOnlyMemory<byte>> AnswerAsync(ReadOnlyMemory<byte> request)

@@ -57,6 +57,8 @@ public sealed partial class Raft
         Role = Role.Candidate;
         Leader = NodeId.None;
         EnterTerm(Term.Next, Id);
+        if (isTransfer)
+            NoteHandOver();
         _electionTimer.Restart(_now);
         // This server's own vote counts, and the requests are sent, when term and vote are durable.
         _votes.Clear();
@@ -99,6 +101,8 @@ public sealed partial class Raft
         }
 
         var request = message.RequestVote;
+        if (request.IsTransfer)
+            NoteHandOver();
         // A server without a configuration must not vote: it was never in the cluster, or has lost its disk. A learner
         // may vote, because it may have become a voter without knowing (dissertation §4.2.1).
         var granted = !IsBlank && (VotedFor == NodeId.None || VotedFor == message.From)

@@ -7,11 +7,24 @@ public sealed partial class Raft
     /// <summary>The last term whose leader has declared that it takes no lease. A restart forgets it.</summary>
     private Term _termWithoutLease;
 
+    /// <summary>The term of the last hand-over that this server knows of, and until when it expects a result.</summary>
+    private (Term Term, long Until) _handOver;
+
     /// <summary>Whether this server knows that it has no leader, and expects another one within milliseconds.</summary>
     internal bool IsReplacingLeader => Leader == NodeId.None && _electionTimer.IsHurrying(_now);
 
-    /// <summary>Whether a request can count on a leader, now or after a failover.</summary>
-    internal bool ExpectsLeader => Leader != NodeId.None || IsReplacingLeader;
+    /// <summary>Whether requests wait for the end of a failover or a hand-over. No vote depends on this.</summary>
+    internal bool AwaitsLeader => IsReplacingLeader || AwaitsSuccessor;
+
+    /// <summary>When requests stop waiting for a hand-over; <see cref="long.MaxValue"/> if they do not wait.</summary>
+    internal long HandOverDeadline => AwaitsSuccessor ? _handOver.Until : long.MaxValue;
+
+    /// <summary>Whether a request can count on a leader, now or after a failover or a hand-over.</summary>
+    internal bool ExpectsLeader => Leader != NodeId.None || AwaitsLeader;
+
+    /// <summary>A server that has left the voters may never hear the successor.</summary>
+    private bool AwaitsSuccessor =>
+        Leader == NodeId.None && _handOver.Term == Term && _now < _handOver.Until && CanCampaign;
 
     /// <summary>Whether this server has missed two heartbeats in a row, so that an election may be near.</summary>
     internal bool MissesLeader(long now) =>
@@ -30,6 +43,13 @@ public sealed partial class Raft
             Report(NoticeKind.LeaderGone, server);
         Leader = NodeId.None;
         _electionTimer.Hurry(_now, [.. Configuration.Voters.Where(voter => voter != server)]);
+    }
+
+    /// <summary>Notes that a leader has asked for the election of this term.</summary>
+    private void NoteHandOver()
+    {
+        if (_handOver.Term != Term)
+            _handOver = (Term, _now + (_options.ElectionTimeout.Ticks * DiskStretch));
     }
 
     /// <summary>Gives a candidate that has this server's pre-vote the time to ask for the vote.</summary>

@@ -71,7 +71,7 @@ public sealed class NewMemberCheckTests : IDisposable
             founding: 4, [new MemberChange(MemberChangeKind.AddLearner, new(id), address)], RpcWorld.Second);
 
     private NewMemberCheck Create() =>
-        new(_world.Platform, new RpcIdentity("c", new(9), "nine"), _world.Options);
+        new(new KeptChannels(_world.Platform, _world.Options), new RpcIdentity("c", new(9), "nine"));
 
     private KvReply? Check(int id, string address)
     {

@@ -59,6 +59,43 @@ public sealed class LeaderChangeTests
             Assert.True(await call is { Status: KvStatus.Ok } or { LeaderAddress: not null });
     });
 
+    [Fact]
+    public void Calls_wait_for_the_end_of_a_hand_over() => Run(async (rig, cluster) =>
+    {
+        // Otherwise a member may get the request for its vote and the first heartbeat in one turn.
+        rig.Host.DiskFaults.LeastFlushTime = Rig.Ms(5);
+        var held = new List<(bool ExpectsLeader, Task<KvReply> Call)>();
+        foreach (var server in cluster.Servers)
+        {
+            server.Replica.Notices.Changed += () =>
+            {
+                if (server.Replica.Raft.Leader == NodeId.None)
+                    held.Add((server.Replica.Raft.ExpectsLeader, server.ExecuteAsync(_get).AsTask()));
+            };
+        }
+
+        await cluster.Leader.Replica.TransferAsync();
+        await rig.SleepAsync(Rig.Moment);
+
+        Assert.Equal([true, true, true], held.Select(each => each.ExpectsLeader));
+        foreach (var (_, call) in held)
+            Assert.True(await call is { Status: KvStatus.Ok } or { LeaderAddress: not null });
+    });
+
+    [Fact]
+    public void Calls_wait_for_a_failed_hand_over_for_one_election_timeout() => Run(async (rig, cluster) =>
+    {
+        var former = cluster.Leader;
+        await former.Replica.TransferAsync();
+        cluster.Servers.FindAll(server => server != former).ForEach(server => server.Dispose());
+        var began = rig.Now;
+
+        var reply = await former.ExecuteAsync(_get);
+
+        Assert.Equal(KvStatus.NotLeader, reply.Status);
+        Assert.InRange(rig.Now - began, _timeout - Rig.Moment, _timeout + Rig.Moment);
+    });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -1,7 +1,6 @@
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Rpc;
 using RaftKv.Scheduling;
 
 namespace RaftKv.Server;
@@ -29,13 +28,13 @@ internal sealed class ClassMembers(
     /// <summary>Asks the members whose reports are old or missing.</summary>
     public void Ask()
     {
-        Forget(peer => raft.Configuration.Find(peer.Id)?.Address != peer.Address);
+        _peers.RemoveAll(peer => raft.Configuration.Find(peer.Id)?.Address != peer.Address);
         var interval = raft.Options.ElectionTimeout * TimeoutsBetweenQuestions;
         foreach (var member in raft.Configuration.Members.Where(member => member.Id != raft.Id))
         {
             var peer = _peers.Find(known => known.Id == member.Id) ?? Add(member);
             if (peer.Report is null || time.GetElapsedTime(peer.AnsweredAt) >= interval)
-                peer.Question.Start(_ => AskAsync(peer));
+                peer.Question.Start(_ => AskAsync(member, peer));
         }
     }
 
@@ -93,8 +92,8 @@ internal sealed class ClassMembers(
                 : $"{voter.Id.Name} does not answer";
     }
 
-    /// <summary>Closes the connections, because this server does not lead.</summary>
-    public void ForgetAll() => Forget(_ => true);
+    /// <summary>Forgets the reports, because this server does not lead.</summary>
+    public void ForgetAll() => _peers.Clear();
 
     /// <summary>Fills the beginning of a span with the known clocks of the voters.</summary>
     private (int Voters, int Known, bool ExpectsMore) ReadClocks(Span<long> clocks)
@@ -124,21 +123,13 @@ internal sealed class ClassMembers(
         return age < raft.Options.ElectionTimeout * TimeoutsOfClock ? read + (long)age.TotalMilliseconds : null;
     }
 
-    private void Forget(Predicate<Peer> isGone)
-    {
-        var gone = _peers.FindAll(isGone);
-        _peers.RemoveAll(isGone);
-        gone.ForEach(peer => peer.Channel.Dispose());
-    }
-
     private Peer Add(Member member)
     {
-        var channel = channels.Open(member, raft.Options.MemberCallTimeout);
-        _peers.Add(new Peer(member.Id, member.Address, channel, new BackgroundJob(background)));
+        _peers.Add(new Peer(member.Id, member.Address, new BackgroundJob(background)));
         return _peers[^1];
     }
 
-    private async Task AskAsync(Peer peer)
+    private async Task AskAsync(Member member, Peer peer)
     {
         // The leader's own link tries to connect, so a second connection need not.
         if (!channels.IsReachable(peer.Id))
@@ -148,16 +139,16 @@ internal sealed class ClassMembers(
             return;
         }
 
-        peer.Report = await ClassReport.AskAsync(peer.Channel, raft.Options.MemberCallTimeout);
+        peer.Report = await ClassReport.AskAsync(channels, member, raft.Options.MemberCallTimeout);
         peer.WasAsked = true;
-        if (peer.Report is null)
+        if (peer.Report is null || !_peers.Contains(peer))
             return;
         peer.AnsweredAt = time.GetTimestamp();
         peer.ClockMs = peer.Report.ClockMs;
         Answered?.Invoke();
     }
 
-    private sealed record Peer(NodeId Id, string Address, RpcChannel Channel, BackgroundJob Question)
+    private sealed record Peer(NodeId Id, string Address, BackgroundJob Question)
     {
         public ClassReport? Report { get; set; }
 
@@ -183,11 +174,10 @@ internal sealed record ClassReport(int InForce, HostedVersion Newer, string Diff
     public int Code => Math.Max(InForce, Newer.Number);
 
     /// <returns><see langword="null"/> if the member does not answer in time.</returns>
-    public static async Task<ClassReport?> AskAsync(RpcChannel member, TimeSpan timeout)
+    public static async Task<ClassReport?> AskAsync(MemberChannels channels, Member member, TimeSpan timeout)
     {
         var question = new KvCommand(Question, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
-        var answer = await member.CallAsync(question, timeout, CancellationToken.None);
-        return In(answer.Reply);
+        return In(await channels.AskAsync(member, question, timeout));
     }
 
     /// <returns><see langword="null"/> if the member has not answered.</returns>

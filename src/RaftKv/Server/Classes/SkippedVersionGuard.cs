@@ -69,15 +69,14 @@ internal sealed class SkippedVersionGuard(
         var isMajorityOlder = 2 * older > members.Count(member => member.Role == MemberRole.Voter);
         // The next version needs the answer of this server to begin.
         var canNextBegin = reports.All(report => report?.Code > _version);
+        // The connection to a member that is up may still be opening.
+        var expectsMore = others.Zip(reports).Any(one => one.Second is null && channels.IsUp(one.First.Id));
         if (isMajorityOlder && !canNextBegin)
             replica.Fail(new IOException(_problem));
-        else
+        else if (!expectsMore)
             _mustServe = true;
     }
 
-    private async Task<ClassReport?> AskAsync(Member member)
-    {
-        using var channel = channels.Open(member, Raft.Options.MemberCallTimeout);
-        return await ClassReport.AskAsync(channel, Raft.Options.MemberCallTimeout);
-    }
+    private Task<ClassReport?> AskAsync(Member member) =>
+        ClassReport.AskAsync(channels, member, Raft.Options.MemberCallTimeout);
 }

@@ -39,7 +39,7 @@ internal sealed class CommandRouter(
         if (command.Operation == KvOperation.Watch)
             return WatchAsync(request, client);
         // The election is nearly over, and a client that is sent away would pause for longer.
-        if (replica is { Raft.IsReplacingLeader: true, IsStopped: false }
+        if (replica is { Raft.AwaitsLeader: true, IsStopped: false }
             && command.Consistency != ReadConsistency.Stale)
             return ExecuteAfterElectionAsync(command, client);
         if (request.IsReadOnly && command.Consistency != ReadConsistency.Log)

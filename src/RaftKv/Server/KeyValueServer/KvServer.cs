@@ -39,11 +39,12 @@ public sealed class KvServer : IDisposable
         var refusals = node.Rpc.RefusalCounts;
         var referral = new Referral(node, replica);
         var channels = new MemberChannels(node, group);
+        replica.Notices.Changed += channels.ForgetFormerMembers;
 
         // Upgrades
         Versions = new MemberVersions(replica, node.Options, node.Links);
         var upgrades = new UpgradeGates(
-            options, replica, machine, Versions, channels, Settings, () => node.Access is not null);
+            options, replica, machine, Versions, channels, time, Settings, () => node.Access is not null);
 
         // Memory
         var voters = new VoterMemory(raft, node.Memory, node.Links, node.Options);
@@ -74,7 +75,9 @@ public sealed class KvServer : IDisposable
 
         // Maintenance, and the class that builds on it
         var retention = new HistoryRetention(options, machine, Memory, time);
-        var comparison = new StateComparison(replica, channels, upgrades, _proposer, time, options.CompareStatesEvery);
+        var comparison = new StateComparison(
+            replica, channels, upgrades, _proposer, time, options.CompareStatesEvery,
+            node.Platform.Logging.CreateLogger("RaftKv.Replica"));
         _maintenance = new LeaderMaintenance(
             replica, machine, Versions, _proposer, stamper, retention, comparison, Watches, time);
         if (options.Class is { Newest.Number: > 0 })
@@ -84,6 +87,7 @@ public sealed class KvServer : IDisposable
                 _maintenance);
         }
 
+        Removal = group == GroupId.First ? new RemovalCheck(replica, channels, time) : null;
         Disk = new DiskReclaimer(replica, machine, Reads, time);
         _cleaner = new HistoryCleaner(replica, machine, Disk);
 
@@ -107,6 +111,9 @@ public sealed class KvServer : IDisposable
 
     /// <summary>The group of the store.</summary>
     public GroupId Group { get; }
+
+    /// <summary>Only the first group has one, because that stands for the node.</summary>
+    internal RemovalCheck? Removal { get; }
 
     /// <summary>The settings that change while the store runs.</summary>
     internal LiveSettings Settings { get; }
@@ -300,6 +307,7 @@ public sealed class KvServer : IDisposable
         _fullness.Dispose();
         Capacity.Dispose();
         Disk.Dispose();
+        Removal?.Dispose();
         Evictor?.Dispose();
         Replica.Dispose();
         Class?.Dispose();

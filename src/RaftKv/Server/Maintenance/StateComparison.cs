@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
@@ -8,10 +9,13 @@ namespace RaftKv.Server;
 /// Lets the leader compare the hash of its state with those of the other members, and raise the alarm CORRUPT if they
 /// differ after the same entry.
 /// </summary>
-internal sealed class StateComparison(
+internal sealed partial class StateComparison(
     Replica<KvResult> replica, MemberChannels channels, UpgradeGates upgrades, KvProposer proposer, TimeProvider time,
-    TimeSpan interval)
+    TimeSpan interval, ILogger log)
 {
+    /// <summary>How often a comparison is tried while a member that is up does not answer.</summary>
+    private const int Attempts = 5;
+
     private readonly BackgroundJob _comparing = new(replica.Background);
     private long _began = time.GetTimestamp();
 
@@ -23,22 +27,50 @@ internal sealed class StateComparison(
     public void Check()
     {
         if (UntilNextCheck <= TimeSpan.Zero)
-            _comparing.Start(CompareAllAsync);
+            _comparing.Start(RunAsync);
     }
 
-    private async Task CompareAllAsync(CancellationToken stopping)
+    [LoggerMessage(
+        LogLevel.Warning,
+        "{Leader} cannot compare its data with {Member}, which follows it, but does not answer on a second connection. "
+        + "Check the name server, and that node's limit of connections",
+        EventName = "NotCompared")]
+    private static partial void LogNotCompared(ILogger logger, NodeId leader, NodeId member);
+
+    private async Task RunAsync(CancellationToken stopping)
+    {
+        var raft = replica.Raft;
+        var pause = interval < raft.Options.MemberCallTimeout ? interval : raft.Options.MemberCallTimeout;
+        var silent = await CompareAllAsync(stopping);
+        // The next comparison may be so far away that the connection which is opening now has closed again.
+        for (var attempt = 1; attempt < Attempts && silent.Count > 0; attempt++)
+        {
+            await Task.Delay(pause, time, stopping);
+            if (raft.Role != Role.Leader)
+                return;
+            silent = [.. silent.Intersect(await CompareAllAsync(stopping))];
+        }
+
+        silent.ForEach(member => LogNotCompared(log, raft.Id, member));
+    }
+
+    /// <returns>The members that are up, but have not answered.</returns>
+    private async Task<List<NodeId>> CompareAllAsync(CancellationToken stopping)
     {
         _began = time.GetTimestamp();
         var raft = replica.Raft;
         // All are compared with the same state. If the leader's changed in between, some would seem to agree with it.
         var hashes = replica.Applier.Hashes;
         var answers = raft.Configuration.Members.Where(member => member.Id != raft.Id)
-            .Select(member => CompareAsync(member, hashes)).ToArray();
+            .Select(member => (member.Id, channels.AskStatusAsync(member, raft.Options.MemberCallTimeout))).ToArray();
         List<(NodeId Member, bool Differs)> compared = [];
-        foreach (var answer in answers)
+        List<NodeId> silent = [];
+        foreach (var (member, answer) in answers)
         {
-            if (await answer is { } known)
-                compared.Add(known);
+            if (await answer is not { } status)
+                silent.Add(member);
+            else if (Differs(status, hashes) is { } differs)
+                compared.Add((member, differs));
         }
 
         var odd = compared.Where(member => member.Differs).Select(member => member.Member).ToList();
@@ -50,16 +82,16 @@ internal sealed class StateComparison(
             if (!stopping.IsCancellationRequested && raft.Role == Role.Leader && upgrades.AllowEtcdRules)
                 await proposer.RaiseAsync(KvAlarmKind.Corrupt, member);
         }
+
+        return silent.FindAll(channels.IsUp);
     }
 
-    /// <summary>Asks a member whether its hash differs at the last entry for which both have one.</summary>
-    /// <returns><see langword="null"/> if the member does not answer, or has no hash at the same entry.</returns>
-    private async Task<(NodeId, bool)?> CompareAsync(Member member, IReadOnlyList<StateHash> hashes)
+    /// <summary>Whether a member's hash differs at the last entry for which both have one.</summary>
+    /// <returns><see langword="null"/> if there is no such entry.</returns>
+    private static bool? Differs(ServerStatus member, IReadOnlyList<StateHash> hashes)
     {
-        var status = await channels.AskStatusAsync(member, replica.Raft.Options.MemberCallTimeout);
         var differences = hashes.Join(
-            status?.Hashes ?? [], own => own.Index, other => other.Index,
-            (own, other) => own.Hash != other.Hash).ToList();
-        return differences is [.., var differs] ? (member.Id, differs) : null;
+            member.Hashes, own => own.Index, other => other.Index, (own, other) => own.Hash != other.Hash).ToList();
+        return differences is [.., var differs] ? differs : null;
     }
 }

@@ -10,12 +10,15 @@ namespace RaftKv.Server;
 /// <summary>
 /// Status, transfers of leadership and changes of membership for every group, whatever it replicates.
 /// </summary>
-internal sealed class AdministrationService(
-    RaftNode node, NodePlatform platform, RpcIdentity self, RpcOptions options)
-    : IRpcService
+internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : IRpcService
 {
-    private readonly NewMemberCheck _newMembers = new(platform, self, options);
+    private readonly NewMemberCheck _newMembers = new(node.Links.Channels, self);
     private (string Client, string Request)? _lastBusy;
+
+    public AdministrationService(RaftNode node, NodePlatform platform, RpcIdentity self, RpcOptions options)
+        : this(node, self)
+    {
+    }
 
     public void OnRequest(in Frame request, RpcReply reply)
     {
@@ -192,6 +195,10 @@ internal sealed class AdministrationService(
             new(new KvResult(KvStatus.Ok, SnapshotPieceCodec.Encode(piece)));
     }
 
+    /// <summary>The operator asks only the first group, so each answer covers all groups.</summary>
+    private static IEnumerable<string> StallsOf(RaftNode node) =>
+        node.Groups.Select(group => node.Find(group)!.DescribeStall(group)).OfType<string>();
+
     private KvReply Starting()
     {
         var (read, all) = node.StartProgress;
@@ -224,7 +231,7 @@ internal sealed class AdministrationService(
         {
             Connections = node.Rpc.Accepted.Counts,
             DiskDelay = replica.DiskDelay,
-            Faults = node.Health.Faults,
+            Faults = [.. node.Health.Faults, .. StallsOf(node)],
             Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,
             HasLostFiles = raft.IsWithdrawn,

@@ -9,7 +9,7 @@ namespace RaftKv.Server;
 /// Checks the identity of the server at a new member's address before the cluster adds it. With a wrong address, the
 /// cluster would get a member that never responds.
 /// </summary>
-internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, RpcOptions options)
+internal sealed class NewMemberCheck(KeptChannels channels, RpcIdentity self)
 {
     /// <summary>The most checks at a time. Each opens a connection, so they could use up the file handles.</summary>
     public const int MostAtATime = 4;
@@ -26,31 +26,46 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
         // The Clerk tries again until its time-out.
         if (_running >= MostAtATime)
             return new KvReply(KvStatus.Busy, $"the leader is checking the new members of {_running} other requests");
+        ChannelTarget[] targets =
+        [
+            .. changes.Where(change => change.Kind == MemberChangeKind.AddLearner)
+                .Select(change => new ChannelTarget(change.Address, change.Id, ChannelUse.NewMember)),
+        ];
+        CloseAbandoned(targets);
+        KvReply? objection = null;
         _running++;
         try
         {
-            foreach (var change in changes.Where(change => change.Kind == MemberChangeKind.AddLearner))
-            {
-                if (await AskAsync(self with { Founding = founding }, change, patience) is { } objection)
-                    return objection;
-            }
-
-            return null;
+            foreach (var target in targets)
+                objection ??= await AskAsync(self with { Founding = founding }, target, patience);
         }
         finally
         {
             _running--;
         }
+
+        // A connection may take longer to open than one attempt, so it stays for the client's retry.
+        if (objection is not { Status: KvStatus.Busy })
+            channels.Close(target => targets.Contains(target));
+        return objection;
     }
 
     /// <summary>Advises the operator when a new node does not answer. If TLS has failed, the node runs.</summary>
     public static string Advice(TlsFault fault) =>
         fault == TlsFault.None ? "start it with `serve --join`" : "correct its certificate, or its options for TLS";
 
-    private async Task<KvReply?> AskAsync(RpcIdentity identity, MemberChange added, TimeSpan patience)
+    /// <summary>Closes all but the newest channels of other requests, whose clients may have given up.</summary>
+    private void CloseAbandoned(ChannelTarget[] own)
     {
-        using var channel = new RpcChannel(platform, identity, added.Address, added.Id, options.ForOneCall(patience));
-        var result = await channel.CallAsync(new StatusRequest(), patience, CancellationToken.None);
+        var others = channels.Targets.Where(target => target.Use == ChannelUse.NewMember).Except(own);
+        channels.Close(others.SkipLast(MostAtATime).ToList().Contains);
+    }
+
+    private async Task<KvReply?> AskAsync(RpcIdentity identity, ChannelTarget added, TimeSpan patience)
+    {
+        var result = await channels.CallAsync(
+            added, identity, patience,
+            channel => channel.CallAsync(new StatusRequest(), patience, CancellationToken.None));
         return result.Outcome switch
         {
             // A server without support for this request has still welcomed us.
@@ -60,7 +75,7 @@ internal sealed class NewMemberCheck(NodePlatform platform, RpcIdentity self, Rp
             // The node may be starting. The Clerk retries until its time-out.
             _ => new KvReply(
                 KvStatus.Busy,
-                $"{added.Id.Name} does not answer at {added.Address} ({result.Reason}); {Advice(result.TlsFault)}"),
+                $"{added.Node.Name} does not answer at {added.Address} ({result.Reason}); {Advice(result.TlsFault)}"),
         };
     }
 }

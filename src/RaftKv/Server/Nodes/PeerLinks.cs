@@ -32,6 +32,9 @@ internal sealed class PeerLinks(
     /// <summary>Called with a node and its address when nothing listens there.</summary>
     public Action<NodeId, string>? Gone { get; init; }
 
+    /// <summary>The connections for calls, which would wait behind entries and snapshots on the links.</summary>
+    public KeptChannels Channels { get; } = new(platform, options);
+
     /// <summary>The traffic with each node that has a link. Any thread may read it.</summary>
     public IReadOnlyList<PeerTraffic> Traffic { get; private set; } = [];
 
@@ -130,6 +133,7 @@ internal sealed class PeerLinks(
     /// <inheritdoc/>
     public void Dispose()
     {
+        Channels.Dispose();
         while (_links.Count > 0)
             Close(_links.Count - 1);
     }

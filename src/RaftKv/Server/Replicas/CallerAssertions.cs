@@ -14,7 +14,7 @@ internal static class CallerAssertions
             throw Assertions.Failed($"a proposal waits at a {raft.Role} that has applied entry {applied}");
         if (replica.State.IsConsistent && reads.FirstIndex <= applied)
             throw Assertions.Failed($"a read waits for entry {reads.FirstIndex}, which is applied");
-        if (replica.NextLeader.Count > 0 && !raft.IsReplacingLeader)
+        if (replica.NextLeader.Count > 0 && !raft.AwaitsLeader)
             throw Assertions.Failed($"{replica.NextLeader.Count} requests wait for a failover that has ended");
     }
 }

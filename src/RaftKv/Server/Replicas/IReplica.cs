@@ -35,6 +35,9 @@ internal interface IReplica : IDisposable
     /// <summary>Lets callers wait while the replica hears no leader.</summary>
     LeaderSilence Silence { get; }
 
+    /// <inheritdoc cref="CommitStall.Describe"/>
+    string? DescribeStall(GroupId group);
+
     /// <summary>Handles a message from another node.</summary>
     void Receive(in Message message);
 

@@ -10,6 +10,8 @@ namespace RaftKv.Server;
 // snapshots, SnapshotTransfers moves them between members, and SnapshotInstaller restores them.
 public sealed partial class Replica<TResult>
 {
+    private CommitStall Stall => field ??= new(_raft);
+
     StateTracker IReplica.State => State;
 
     StateTracker IReplicaLoop.State => State;
@@ -24,7 +26,13 @@ public sealed partial class Replica<TResult>
 
     void IReplica.Gone(NodeId server) => _inbox.Add(Input.Gone(server));
 
-    void IReplica.LinkBusy(NodeId peer, Term term) => _inbox.Add(Input.LinkBusy(peer, term));
+    void IReplica.LinkBusy(NodeId peer, Term term)
+    {
+        Stall.LinkBusy(peer);
+        _inbox.Add(Input.LinkBusy(peer, term));
+    }
+
+    string? IReplica.DescribeStall(GroupId group) => _stopped ? null : Stall.Describe(group, Now());
 
     void IReplica.Fail(Exception fault) => Fail(fault);
 
@@ -63,19 +71,21 @@ public sealed partial class Replica<TResult>
                 _pending.Deposed();
             if (!_raft.ExpectsLeader)
                 _pendingReads.LeaderLost(_raft.CommitIndex);
-            if (!_raft.IsReplacingLeader)
+            if (!_raft.AwaitsLeader)
                 NextLeader.Release();
             if (!Snapshots.PacesCommands)
                 Snapshots.Paced.Release();
             NextTurn.Release();
             _silence.TurnEnded();
+            Stall.TurnEnded();
             if (Storage.MustMoveLog && !_stopped)
                 Storage.MoveLog();
             if (!_stopped)
             {
                 Owner.CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
                 _commitNotice.TurnEnded(now);
-                _inbox.WakeAt(Math.Min(_raft.NextDeadline, _commitNotice.Deadline));
+                var deadlineOfCore = Math.Min(_raft.NextDeadline, _raft.HandOverDeadline);
+                _inbox.WakeAt(Math.Min(deadlineOfCore, _commitNotice.Deadline));
                 Notices.TurnEnded();
                 if (Assertions.AreOn)
                     CallerAssertions.Check(this, _pendingReads);

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
@@ -74,11 +73,9 @@ internal sealed class ReplicaHealth
             return null;
         if (_node.Links.RefusalOf(raft.Leader) is { } refusal)
             return $"the leader refuses this node: {refusal}";
-        var timeout = _data.LongestWait;
-        using var leader = new RpcChannel(
-            _node.Platform, _node.AsClient, address, NodeId.None, options.Rpc.ForOneCall(timeout), _group);
-        var answer = await leader.CallAsync(new StatusRequest(), timeout, CancellationToken.None);
-        var followers = answer.Reply?.Server?.Followers ?? [];
+        var leader = await new MemberChannels(_node, _group).AskStatusAsync(address, _data.LongestWait);
+        // Without an answer, the node is still unhealthy by its failed read. The next check asks again.
+        var followers = leader?.Followers ?? [];
         return followers.Any(follower => follower.Id == raft.Id && follower.HasLostData)
             ? $"{options.Id.Name} {ReplicaNotices.LostData}"
             : null;
