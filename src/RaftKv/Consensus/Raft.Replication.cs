@@ -13,11 +13,16 @@ public sealed partial class Raft
     /// <summary>The bytes that count towards <see cref="RaftOptions.MaxUncommittedBytes"/> at a leader.</summary>
     internal long BacklogBytes => _backlog.Bytes;
 
+    /// <summary>Why this leader takes no command now; <see langword="null"/> if it does, or does not lead.</summary>
+    internal string? WhyBusy => Role != Role.Leader ? null
+        : Successor != NodeId.None ? "the leader is transferring leadership"
+        : _backlog.Bytes >= _options.MaxUncommittedBytes ? "the leader has too many uncommitted commands"
+        : null;
+
     private void OnPropose(long number, ReadOnlyMemory<byte> command)
     {
         var status = Role != Role.Leader ? ProposalStatus.NotLeader
-            : Successor != NodeId.None ? ProposalStatus.Busy
-            : _backlog.Bytes >= _options.MaxUncommittedBytes ? ProposalStatus.Busy
+            : WhyBusy is not null ? ProposalStatus.Busy
             : ProposalStatus.Appended;
         if (status != ProposalStatus.Appended)
         {

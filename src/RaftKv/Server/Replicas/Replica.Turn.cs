@@ -10,8 +10,6 @@ namespace RaftKv.Server;
 // snapshots, SnapshotTransfers moves them between members, and SnapshotInstaller restores them.
 public sealed partial class Replica<TResult>
 {
-    private CommitStall Stall => field ??= new(_raft);
-
     StateTracker IReplica.State => State;
 
     StateTracker IReplicaLoop.State => State;
@@ -28,11 +26,11 @@ public sealed partial class Replica<TResult>
 
     void IReplica.LinkBusy(NodeId peer, Term term)
     {
-        Stall.LinkBusy(peer);
+        _stall.LinkBusy(peer);
         _inbox.Add(Input.LinkBusy(peer, term));
     }
 
-    string? IReplica.DescribeStall(GroupId group) => _stopped ? null : Stall.Describe(group, Now());
+    string? IReplica.DescribeStall(GroupId group) => _stopped ? null : _stall.Describe(group, Now());
 
     void IReplica.Fail(Exception fault) => Fail(fault);
 
@@ -77,7 +75,7 @@ public sealed partial class Replica<TResult>
                 Snapshots.Paced.Release();
             NextTurn.Release();
             _silence.TurnEnded();
-            Stall.TurnEnded();
+            _stall.TurnEnded();
             if (Storage.MustMoveLog && !_stopped)
                 Storage.MoveLog();
             if (!_stopped)

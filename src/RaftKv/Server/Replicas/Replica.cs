@@ -41,6 +41,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly ReplicaInbox _inbox;
     private readonly CommitNotice _commitNotice;
     private readonly LeaderSilence _silence;
+    private readonly CommitStall _stall;
     private bool _stopped;
     private string? _fault;
 
@@ -67,6 +68,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Outbox = new(peers.Send, observer);
         _commitNotice = new(_raft);
         _silence = new(_raft, platform.Time, Now);
+        _stall = new(_raft);
         _inbox = new(platform, memory, Now, RunTurn);
         Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer) { Applied = recovered.Snapshot.Index };
         _persister.MoveWanted = Storage.PlanMove;
@@ -132,6 +134,15 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal PendingProposals<TResult> Proposals => _pending;
 
     internal int WaitingReads => _pendingReads.Count;
+
+    /// <summary>Why this leader would answer any command with Busy; <see langword="null"/> if it would not.</summary>
+    internal string? WhyBusy =>
+        _raft.WhyBusy ?? (_raft.Role == Role.Leader && WaitsForSnapshot ? _logTooLong.Reason : null);
+
+    private bool PacesProposals => Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
+
+    /// <summary>A full snapshot paces commands instead of refusing them, as long as their queue has room.</summary>
+    private bool WaitsForSnapshot => PacesProposals ? Snapshots.Paced.IsFull : Snapshots.IsLogTooLong;
 
     /// <summary>The largest command that fits into a message. Tests lower it.</summary>
     internal int MaxCommandBytes { get; set; }
@@ -199,13 +210,12 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (HasStopped())
             return Task.FromResult(Stopped<TResult>());
-        var mustWait = Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
-        if (mustWait ? Snapshots.Paced.IsFull : Snapshots.IsLogTooLong)
+        if (WaitsForSnapshot)
             return Task.FromResult(_logTooLong);
         var number = _pending.Register(out var outcome);
         if (trace is not null)
             (Traces ??= new()).Propose(number, trace);
-        if (mustWait)
+        if (PacesProposals)
             Snapshots.Paced.Add(Input.Propose(number, command));
         else
             _inbox.Add(Input.Propose(number, command));

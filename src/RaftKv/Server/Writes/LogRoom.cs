@@ -17,19 +17,8 @@ internal sealed class LogRoom(Replica<KvResult> replica, LinkWindow window)
     private readonly (int Entries, long Bytes)[] _lanes = new (int, long)[Enum.GetValues<WriteLane>().Length];
     private readonly long _mostBytes = MostBytesOf(replica.Raft.Options);
 
-    /// <summary>Why the replica would answer any command with Busy; <see langword="null"/> if it would not.</summary>
-    public string? WhyClosed => replica.Raft switch
-    {
-        { Role: not Role.Leader } => null,
-        var raft when raft.Successor != NodeId.None => "the leader is transferring leadership",
-        var raft when raft.BacklogBytes >= raft.Options.MaxUncommittedBytes =>
-            "the leader has too many uncommitted commands",
-        _ => WaitsForSnapshot ? "the log grows faster than snapshots are saved" : null,
-    };
-
-    /// <summary>A full snapshot paces commands instead of refusing them.</summary>
-    private bool WaitsForSnapshot => replica.Snapshots
-        is { Paced.IsFull: true } or { IsLogTooLong: true, PacesCommands: false, Paced.IsEmpty: true };
+    /// <inheritdoc cref="Replica{TResult}.WhyBusy"/>
+    public string? WhyClosed => replica.WhyBusy;
 
     public bool Fits(WriteLane lane, long bytes)
     {
