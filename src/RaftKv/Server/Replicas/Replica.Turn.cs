@@ -24,7 +24,13 @@ public sealed partial class Replica<TResult>
 
     void IReplica.Gone(NodeId server) => _inbox.Add(Input.Gone(server));
 
-    void IReplica.LinkBusy(NodeId peer, Term term) => _inbox.Add(Input.LinkBusy(peer, term));
+    void IReplica.LinkBusy(NodeId peer, Term term)
+    {
+        _stall.LinkBusy(peer);
+        _inbox.Add(Input.LinkBusy(peer, term));
+    }
+
+    string? IReplica.DescribeStall(GroupId group) => _stopped ? null : _stall.Describe(group, Now());
 
     void IReplica.Fail(Exception fault) => Fail(fault);
 
@@ -63,19 +69,21 @@ public sealed partial class Replica<TResult>
                 _pending.Deposed();
             if (!_raft.ExpectsLeader)
                 _pendingReads.LeaderLost(_raft.CommitIndex);
-            if (!_raft.IsReplacingLeader)
+            if (!_raft.AwaitsLeader)
                 NextLeader.Release();
             if (!Snapshots.PacesCommands)
                 Snapshots.Paced.Release();
             NextTurn.Release();
             _silence.TurnEnded();
+            _stall.TurnEnded();
             if (Storage.MustMoveLog && !_stopped)
                 Storage.MoveLog();
             if (!_stopped)
             {
                 Owner.CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
                 _commitNotice.TurnEnded(now);
-                _inbox.WakeAt(Math.Min(_raft.NextDeadline, _commitNotice.Deadline));
+                var deadlineOfCore = Math.Min(_raft.NextDeadline, _raft.HandOverDeadline);
+                _inbox.WakeAt(Math.Min(deadlineOfCore, _commitNotice.Deadline));
                 Notices.TurnEnded();
                 if (Assertions.AreOn)
                     CallerAssertions.Check(this, _pendingReads);
