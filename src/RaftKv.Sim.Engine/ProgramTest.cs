@@ -186,7 +186,8 @@ public sealed class ProgramTest
     /// <param name="firstSeed">The first seed.</param>
     /// <param name="lastSeed">The last seed.</param>
     /// <exception cref="ProgramTestException">
-    /// A seed has failed or is undecided, or a condition of <see cref="Sometimes"/> was never true.
+    /// A seed has failed or is undecided, a condition of <see cref="Sometimes"/> was never true, or no seed has
+    /// finished a deployment while the client worked.
     /// </exception>
     /// <exception cref="InvalidOperationException">A program is missing, or a setting is wrong.</exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
@@ -201,6 +202,9 @@ public sealed class ProgramTest
         var reached = new HashSet<string>();
         var results = seeds.Run(Jobs);
         foreach (var line in SweepFigures.Restarts(SweepResult.Sum(results.SelectMany(result => result.Restarts))))
+            Progress(line);
+        var deployments = DeploymentCount.Sum(results.SelectMany(result => result.Deployments));
+        foreach (var line in SweepFigures.Deployments(deployments))
             Progress(line);
         foreach (var result in results)
         {
@@ -222,6 +226,8 @@ public sealed class ProgramTest
             throw new ProgramTestException(seed, string.Join('\n', lines.OfType<string>()));
         }
 
+        if (DeploymentCount.ProblemOf(deployments) is { } missed)
+            throw new ProgramTestException(null, missed);
         if (unreached is [var name, ..])
             throw new ProgramTestException(
                 null, $"{name}: the condition was never true in seeds {firstSeed} to {lastSeed}");
@@ -265,6 +271,6 @@ public sealed class ProgramTest
 /// <param name="message">The violated property, and the command that runs the seed again.</param>
 public sealed class ProgramTestException(ulong? seed, string message) : Exception(message)
 {
-    /// <summary>The seed; null if no seed has reached a condition of <see cref="ProgramTest.Sometimes"/>.</summary>
+    /// <summary>The seed; null if all seeds have missed a deployment or a <see cref="ProgramTest.Sometimes"/>.</summary>
     public ulong? Seed { get; } = seed;
 }

@@ -71,7 +71,7 @@ public abstract class Scenario
     internal virtual Scenario? Related(string name) => null;
 
     /// <summary>The schedule that a sweep runs for a seed.</summary>
-    internal Schedule ScheduleOf(ulong seed) =>
+    internal virtual Schedule ScheduleOf(ulong seed) =>
         new(this, seed, DrawSettings(new Decisions(seed).Stream(Lanes.Settings)));
 
     /// <summary>The one of <see cref="Focuses"/> that settings belong to.</summary>

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
+using RaftKv.Sim.Programs;
 using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
@@ -34,6 +35,7 @@ internal sealed class Sweep(
     private readonly OrderedDictionary<string, long> _faults = [];
     private readonly Dictionary<string, long> _restarts = [];
     private readonly SortedDictionary<string, int> _assertions = new(StringComparer.Ordinal);
+    private IReadOnlyList<DeploymentCount>? _deployments;
     private ulong _begun;
     private ulong _ended;
     private TimeSpan _cpuElsewhere;
@@ -85,6 +87,7 @@ internal sealed class Sweep(
         Faults = new(_faults),
         Assertions = _assertions.Count == 0 ? null : new(_assertions),
         Restarts = SweepResult.Sum(_restarts),
+        Deployments = _deployments,
         Range = range,
         Shard = _shard,
         Findings =
@@ -218,6 +221,8 @@ internal sealed class Sweep(
             _restarts[type] = _restarts.GetValueOrDefault(type) + count;
         foreach (var (name, wasTrue) in result.Assertions)
             _assertions[name] = _assertions.GetValueOrDefault(name) + (wasTrue ? 1 : 0);
+        if (result.Deployments.Count > 0)
+            _deployments = DeploymentCount.Sum(result.Deployments.Concat(_deployments ?? []));
         _cpuElsewhere += result.CpuElsewhere;
         Digest += result.TraceHash * (2 * (UInt128)result.Seed + 1);
         if (result.Verdict == SeedVerdict.Failed)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftKv.Sim.Programs;
 
 namespace RaftKv.Sim.Commands;
 
@@ -16,6 +17,7 @@ internal static class SweepFigures
         .. Wrap("Faults", Faults(sweep)),
         .. Wrap("Waited", LongestWait(sweep)),
         .. Restarts(sweep.Restarts),
+        .. Deployments(sweep.Deployments),
         .. RareSituations(sweep, situations),
         .. Wrap("Took", Cost(sweep)),
     ];
@@ -23,6 +25,18 @@ internal static class SweepFigures
     /// <summary>The exceptions that have failed no seed only because their programs may start again.</summary>
     public static IEnumerable<string> Restarts(OrderedDictionary<string, long>? counts) =>
         Wrap("Restarts", (counts ?? []).Select(each => $"{Number(each.Value)} after {each.Key}"));
+
+    public static IEnumerable<string> Deployments(IEnumerable<DeploymentCount>? counts)
+    {
+        foreach (var count in counts ?? [])
+        {
+            var finished = $"{Number(count.Finished)} of {Count(count.Seeds, "seed")}";
+            var back = count.PlannedRollbacks > 0 ? $", and rolled back in {Number(count.RolledBack)}," : "";
+            yield return $"{"Deployed",-LabelColumns}{count.Service} in {finished}{back} while the client worked";
+            if (count.HasEqualBuilds)
+                yield return $"{"Note",-LabelColumns}both builds of {count.Service} have the same assemblies";
+        }
+    }
 
     private static IEnumerable<string> Simulated(SweepResult sweep)
     {

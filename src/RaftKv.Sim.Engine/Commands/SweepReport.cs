@@ -76,6 +76,7 @@ internal static partial class SweepReport
         { Unrun: > 0 } =>
             $"UNDECIDED: {Count(sweep.Unrun, "seed")} did not run within the time limit; the other {sweep.Seeds} "
             + "passed.",
+        { MissedDeployment: { } missed } => $"FAILED: {missed}",
         { NeverTrue.Count: > 0 } =>
             $"FAILED: none of {Count(sweep.Seeds, "seed")} made \"{string.Join("\" or \"", sweep.NeverTrue)}\" true.",
         _ => $"PASSED: {Count(sweep.Seeds, "seed")}, no property violated.",

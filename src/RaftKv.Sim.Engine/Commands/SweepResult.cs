@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using RaftKv.Sim.Programs;
 
 namespace RaftKv.Sim.Commands;
 
@@ -21,7 +22,7 @@ internal sealed record SweepResult
     {
         { Failed: > 0 } => SeedVerdict.Failed,
         { Undecided: > 0 } or { Unrun: > 0 } or { IsInterrupted: true } => SeedVerdict.Undecided,
-        { NeverTrue.Count: > 0 } => SeedVerdict.Failed,
+        { NeverTrue.Count: > 0 } or { MissedDeployment: not null } => SeedVerdict.Failed,
         _ => SeedVerdict.Passed,
     };
 
@@ -67,6 +68,13 @@ internal sealed record SweepResult
     /// <summary>How often programs were started again after an exception, by its type; null: never.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public OrderedDictionary<string, long>? Restarts { get; init; }
+
+    /// <summary>One count for each service that has a previous build; null: none has.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<DeploymentCount>? Deployments { get; init; }
+
+    [JsonIgnore]
+    public string? MissedDeployment => DeploymentCount.ProblemOf(Deployments);
 
     [JsonIgnore]
     public IReadOnlyList<string> NeverTrue =>
@@ -138,6 +146,7 @@ internal sealed record SweepResult
             Faults = new(shards.SelectMany(shard => shard.Faults).GroupBy(pair => pair.Key)
                 .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
             Restarts = Sum(shards.SelectMany(shard => shard.Restarts ?? [])),
+            Deployments = DeploymentCount.Sum(shards.SelectMany(shard => shard.Deployments ?? [])),
             Range = first.Range,
             Shard = Shard.Whole,
             Findings = [.. shards.SelectMany(shard => shard.Findings).OrderBy(finding => finding.Seed)],

@@ -33,6 +33,16 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
 
     internal override bool HasThreads => true;
 
+    /// <summary>Only calm seeds judge the requests of a deployment, so each hundred begins with some.</summary>
+    internal override Schedule ScheduleOf(ulong seed)
+    {
+        var schedule = base.ScheduleOf(seed);
+        if (!options.HasDeployment || seed % 100 is not (1 or 2 or 3) || schedule.Settings.Faults.IsCalm)
+            return schedule;
+        var calm = options with { Faults = options.Faults & StopFaults.Harmless };
+        return calm.ScheduleOf(seed) with { Scenario = this };
+    }
+
     internal override SeedResult Execute(
         Schedule schedule, TextWriter? trace, EscapeDetector? escapes, bool recordsIncidents,
         Action<SimWorld>? prepare) => WorkerProcess.Of(options).Run(schedule, trace, recordsIncidents);

@@ -11,7 +11,7 @@ internal sealed class StopFaults(SimWorld world, IReadOnlyList<ProgramHost> host
     : RepeatingFaults(world, hosts.Count > 0 ? settings.StopEvery : default, Lanes.Services.Stops)
 {
     /// <summary>The faults that never keep a seed from being calm.</summary>
-    private const FaultKinds Harmless = FaultKinds.Threads | FaultKinds.Pieces;
+    public const FaultKinds Harmless = FaultKinds.Threads | FaultKinds.Pieces;
 
     private static readonly TimeSpan _meanInterval = TimeSpan.FromSeconds(5);
 

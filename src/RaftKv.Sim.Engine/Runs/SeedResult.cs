@@ -1,5 +1,6 @@
 using System.Text.Json.Serialization;
 using RaftKv.Linearizability;
+using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -78,6 +79,14 @@ internal sealed record SeedResult
 
     /// <summary>The programs' assertions that must be true in some seed, and whether each was in this one.</summary>
     public OrderedDictionary<string, bool> Assertions { get; init; } = [];
+
+    /// <summary>One count for each service that has a previous build.</summary>
+    public IReadOnlyList<DeploymentCount> Deployments { get; init; } = [];
+
+    public bool HasDeploymentBegun { get; init; }
+
+    /// <inheritdoc cref="RequestWatch.Kinds"/>
+    public IReadOnlyList<string> FailedRequests { get; init; } = [];
 
     /// <summary>The trace, if it was recorded.</summary>
     public IReadOnlyCollection<TraceLine> Trace { get; init; } = [];

@@ -28,10 +28,13 @@ internal static class LoaderHooks
         {
             "APP_CONTEXT_BASE_DIRECTORY" => code.Folder + Path.DirectorySeparatorChar,
             "APP_CONTEXT_DEPS_FILES" =>
-                string.Join(';', $"{data}".Split(';').Skip(1).Prepend(Own.Dependencies).Where(File.Exists)),
-            "TRUSTED_PLATFORM_ASSEMBLIES" => string.Join(':', Own.Files),
+                Join(';', $"{data}".Split(';').Skip(1).Prepend(Own.Dependencies).Where(File.Exists)),
+            "TRUSTED_PLATFORM_ASSEMBLIES" => Join(':', Own.Files),
             _ => data,
         };
+
+        string Join(char separator, IEnumerable<string> files) =>
+            string.Join(separator, files.Select(code.VisiblePath));
     }
 
     public static object LoadedAssemblies()
@@ -44,13 +47,14 @@ internal static class LoaderHooks
     {
         using var outside = HookTable.Leave();
         var loaded = (Assembly)assembly;
-        return (AssemblyLoadContext.GetLoadContext(loaded) as ProgramAssemblies)?.OriginalOf(loaded) ?? loaded.Location;
+        var original = (AssemblyLoadContext.GetLoadContext(loaded) as ProgramAssemblies)?.OriginalOf(loaded);
+        return original is null ? loaded.Location : ProgramProcess.Current.Host.Code.VisiblePath(original);
     }
 
     public static object LoadFromPath(object context, object path)
     {
         using var outside = HookTable.Leave();
-        var file = (string)path;
+        var file = ProgramProcess.Current.Files.Tree.RealPath((string)path) ?? (string)path;
         // Without such a file, the runtime throws its usual exception.
         if (!File.Exists(file) && ProgramProcess.Current.Files.Tree.Find(FileName(file)) is null)
             return ((AssemblyLoadContext)context).LoadFromAssemblyPath(file);

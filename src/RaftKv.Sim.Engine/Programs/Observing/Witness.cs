@@ -31,6 +31,9 @@ internal sealed class Witness : IDisposable
     public ProgramAssertions Assertions { get; } = new();
     public ServerErrors Errors { get; } = new();
 
+    /// <summary>Null unless this is a calm seed with a deployment.</summary>
+    public RequestWatch? Requests { get; set; }
+
     /// <summary>Describes messages; null if nobody reads the trace.</summary>
     public WireTexts? Texts { get; }
 

@@ -16,11 +16,14 @@ internal static partial class ArgumentText
 
     /// <summary>Warns about each text that is split inside quotes.</summary>
     public static IEnumerable<string> Warnings(ProgramOptions options) =>
-        from text in options.Servers.SelectMany(service => new[] { service.Arguments, service.Setup })
+        from text in options.Servers.SelectMany(TextsOf)
             .Append(options.ClientArguments).OfType<string>().Distinct()
         where !text.StartsWith('\0') && Quoted().Matches(text).Any(quoted => quoted.ValueSpan.Contains(' '))
         select $"Warning: these arguments are split at every blank, also inside quotes: {text}\n"
             + "To keep blanks in an argument, give a list in a .json file: \"arguments\": [\"--name\", \"a b\"].";
+
+    private static string?[] TextsOf(ServiceOptions service) =>
+        [service.Arguments, service.Setup, service.Previous?.Arguments, service.Previous?.Migration];
 
     [GeneratedRegex("\"[^\"]*\"|'[^']*'")]
     private static partial Regex Quoted();

@@ -31,7 +31,9 @@ internal static class Variables
     /// <param name="options">The whole system.</param>
     /// <param name="service">The host's service.</param>
     /// <param name="copy">The number of the host in its service.</param>
-    public static IReadOnlyDictionary<string, string> Of(ProgramOptions options, ServiceOptions service, int copy)
+    /// <param name="ofBuild">The variables of the host's build, which take precedence; null: it has none.</param>
+    public static IReadOnlyDictionary<string, string> Of(
+        ProgramOptions options, ServiceOptions service, int copy, IReadOnlyDictionary<string, string>? ofBuild = null)
     {
         var all = new SortedDictionary<string, string>(StringComparer.Ordinal);
         foreach (var (name, value) in options.Services.SelectMany(AddressesOf))
@@ -46,7 +48,7 @@ internal static class Variables
             all["ASPNETCORE_URLS"] = $"http://*:{port}{(hasHttps ? ";https://*:443" : "")}";
         }
 
-        foreach (var own in new[] { options.Environment, service.Environment })
+        foreach (var own in new[] { options.Environment, service.Environment, ofBuild ?? None })
         {
             // .NET's configuration ignores case, so an earlier variable in another spelling could win.
             var replaced = all.Keys.Intersect(own.Keys, StringComparer.OrdinalIgnoreCase).ToList();

@@ -26,6 +26,7 @@ internal sealed class WorkerProcess : ISeedRunner
     private readonly WorkerSettings _settings;
     private readonly Dictionary<string, PostgresServer> _databases;
     private readonly StringBuilder _errors = new();
+    private readonly ControlRuns _controls;
     private Process? _process;
     private bool _isDismissed;
 
@@ -38,6 +39,7 @@ internal sealed class WorkerProcess : ISeedRunner
     public WorkerProcess(string dotnet, ProgramOptions options)
     {
         _dotnet = dotnet;
+        _controls = new ControlRuns(request => Run(request, mayRepeat: true));
         var folder = new WorkerFolder(dotnet);
         var copies = options.Assemblies.ToDictionary(each => each, each => folder.Add(each, RuntimeOptions(each)));
         if (!options.HasFirstRules)
@@ -111,15 +113,16 @@ internal sealed class WorkerProcess : ISeedRunner
     /// <param name="waiting">Receives the number of the process to which the debugger must be attached.</param>
     public SeedResult Debug(Schedule schedule, TimeSpan breakAt, Action<int> waiting)
     {
+        var request = RequestToStop(schedule);
         Stop();
         _process = Start(isDebugged: true);
         waiting(_process.Id);
-        return Run(WorkerRequest.Of(schedule) with { BreakAt = breakAt, UsesDebugger = true });
+        return Run(request with { BreakAt = breakAt, UsesDebugger = true }, mayRepeat: false);
     }
 
     /// <summary>Runs one schedule, and stops it once without a debugger.</summary>
     public SeedResult Run(Schedule schedule, Breakpoint breakpoint) =>
-        Run(WorkerRequest.Of(schedule) with { BreakAt = breakpoint.At }, mayRepeat: false, breakpoint);
+        Run(RequestToStop(schedule) with { BreakAt = breakpoint.At }, mayRepeat: false, breakpoint);
 
     public void Dispose()
     {
@@ -136,7 +139,16 @@ internal sealed class WorkerProcess : ISeedRunner
         _process = null;
     }
 
-    public SeedResult Run(WorkerRequest request) => Run(request, mayRepeat: true);
+    public SeedResult Run(WorkerRequest request)
+    {
+        var options = request.Options ?? _settings.Options;
+        return options.HasDeployment ? _controls.Run(request, options) : Run(request, mayRepeat: true);
+    }
+
+    /// <summary>A run that stops for the user is not repeated, so its control runs come first.</summary>
+    private WorkerRequest RequestToStop(Schedule schedule) => _settings.Options.HasDeployment
+        ? _controls.RunPastUsualFailures(WorkerRequest.Of(schedule), _settings.Options).Request
+        : WorkerRequest.Of(schedule);
 
     private SeedResult Run(WorkerRequest request, bool mayRepeat, Breakpoint? breakpoint = null)
     {

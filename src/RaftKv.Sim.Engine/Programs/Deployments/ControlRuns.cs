@@ -1,0 +1,88 @@
+namespace RaftKv.Sim.Programs;
+
+/// <summary>
+/// Compares a failed deployment with runs of each build alone. Those restart the copies at the same times, so only the
+/// change of the build makes the difference. A verdict never depends on the seeds that a worker has run before.
+/// </summary>
+/// <param name="run">Runs one request in the worker.</param>
+internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
+{
+    /// <summary>A request that fails now and then may not do so in the failed seed's own control runs.</summary>
+    private static readonly ulong[] _furtherSeeds = [1, 2, 3, 4, 5];
+
+    private static readonly BuildAge[] _builds = [BuildAge.Previous, BuildAge.New];
+
+    private readonly Dictionary<(ProgramOptions, ulong Seed, BuildAge), IReadOnlyList<string>> _failedRequests = [];
+    private TimeSpan _cpu;
+
+    public SeedResult Run(WorkerRequest request, ProgramOptions options)
+    {
+        _cpu = TimeSpan.Zero;
+        var (_, result) = RunPastUsualFailures(request, options);
+        // Reductions and the search for a cause make many runs, and show none of their messages.
+        var isShown = request is { Branch: null, Until: null } && (request.RecordsTrace || !request.RecordsIncidents);
+        if (isShown && result is { Verdict: SeedVerdict.Failed, Property: not (null or Deployment.MigrationSucceeds) })
+            result = result with { Violation = $"{result.Violation}\n  {Diagnose(request, options, result)}" };
+        return result with { CpuElsewhere = _cpu };
+    }
+
+    /// <summary>Repeats a run for as long as it ends at a request that also fails without a deployment.</summary>
+    /// <returns>The last run.</returns>
+    public (WorkerRequest Request, SeedResult Result) RunPastUsualFailures(
+        WorkerRequest request, ProgramOptions options)
+    {
+        List<string> usual = [];
+        while (true)
+        {
+            var result = RunOnce(request);
+            if (result is not { Property: RequestWatch.Property, FailedRequests: [.., var kind] })
+                return (request, result);
+            var controls =
+                from seed in _furtherSeeds.Append(request.Seed)
+                from build in _builds
+                select FailedRequestsOf(options, seed, build);
+            if (controls.FirstOrDefault(kinds => kinds.Contains(kind)) is not { } found)
+                return (request, result);
+            usual.AddRange(found);
+            request = request with { Options = options with { UsualFailures = [.. usual] } };
+        }
+    }
+
+    private IReadOnlyList<string> FailedRequestsOf(ProgramOptions options, ulong seed, BuildAge build)
+    {
+        if (_failedRequests.TryGetValue((options, seed, build), out var known))
+            return known;
+        var alone = options with { OnlyBuild = build, Faults = options.Faults & StopFaults.Harmless };
+        var result = RunOnce(WorkerRequest.Of(alone.ScheduleOf(seed)) with { Options = alone });
+        return _failedRequests[(options, seed, build)] = result.FailedRequests;
+    }
+
+    private string Diagnose(WorkerRequest request, ProgramOptions options, SeedResult failure)
+    {
+        if (!failure.HasDeploymentBegun)
+            return "The failure does not need the deployment, which had not begun.";
+        if (failure.Property == RequestWatch.Property)
+            return "The failure needs the deployment: with either build alone, no request fails in this way.";
+        var untraced = request with { RecordsTrace = false, RecordsValues = false };
+        string? doubt = null;
+        foreach (var build in _builds)
+        {
+            var control = RunOnce(untraced with { Options = options with { OnlyBuild = build } });
+            var alone = $"with the {HostBuild.NameOf(build)} alone";
+            if (control.Property == failure.Property)
+                return $"The failure does not need the deployment: the seed also fails {alone} and the same restarts.";
+            if (control.Verdict != SeedVerdict.Passed)
+                doubt = $"The failure may need the deployment. But {alone}, the seed does not pass either: "
+                    + control.Violation?.Split('\n')[0];
+        }
+
+        return doubt ?? "The failure needs the deployment: the seed passes with either build alone.";
+    }
+
+    private SeedResult RunOnce(WorkerRequest request)
+    {
+        var result = run(request);
+        _cpu += result.CpuElsewhere;
+        return result;
+    }
+}
