@@ -27,6 +27,8 @@ jobs:
             run: RAFTKV_SCENARIO_SEEDS=20 RAFTKV_HEAP_LOADS=200 dotnet test tests/Scenarios --filter "Labs|Ours|HeapAccountTests" -- RunConfiguration.TreatNoTestsAsError=true
           - name: upgrade
             run: tools/Torture/upgrade
+          - name: simulated-upgrade
+            run: tools/RaftKv.Sim.Visitor/upgrade --seeds 1..300
           - name: mutants
             run: mkdir -p artifacts && dotnet run --project tools/Mutation -- --mutants 500 --require 50 --draw $((GITHUB_RUN_ID % 1000000)) -o artifacts/mutants.tsv
           - name: planted-bugs
@@ -40,7 +42,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          # The upgrade builds the last release.
+          # The upgrades build the last release.
           fetch-depth: 0
       - uses: actions/setup-dotnet@v6
         with:

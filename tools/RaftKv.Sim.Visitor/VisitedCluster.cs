@@ -26,6 +26,7 @@ internal sealed record VisitedCluster(bool HasPages = false, bool HasEtcd = fals
     private IReadOnlyList<string> OwnFlags { get; init; } = [];
 
     /// <summary>Draws the options. Each process of a seed draws the same.</summary>
+    /// <remarks>In an upgrade, so must the last release's build of this program. Add new draws at the end.</remarks>
     public static VisitedCluster OfSeed(ulong seed)
     {
         // Neighbouring seeds would begin with similar numbers.

@@ -40,8 +40,24 @@ internal sealed class TestedCluster(string directory, int electionTimeoutMs, str
     public Clerk Connect(TimeSpan patience) => RaftKvClient.Connect(
         RaftKvClient.Options(Endpoints) with { OperationTimeout = patience });
 
-    /// <summary>Whether there was an older build and no member runs it any more.</summary>
-    public bool IsUpgraded => olderBuild is not null && !Nodes.Any(node => node.IsOld);
+    /// <summary>Whether the first members run an older build.</summary>
+    public bool HasOlderBuild => olderBuild is not null;
+
+    /// <summary>Whether the members are on their way back to the older build.</summary>
+    public bool IsRollingBack { get; set; }
+
+    private string? WantedBuild => IsRollingBack ? olderBuild : null;
+
+    /// <summary>Whether the upgrade, or the rollback, has not reached a node yet.</summary>
+    public bool NeedsOtherBuild(TestedNode node) => node.IsOld != IsRollingBack;
+
+    /// <summary>Upgrades a stopped node, or rolls it back.</summary>
+    public void ChangeBuild(TestedNode node)
+    {
+        log.Count(IsRollingBack ? "rollback" : "upgrade");
+        log.Say($"n{node.Id}", $"runs {(IsRollingBack ? "the older" : "today's")} build from now on");
+        node.Install(WantedBuild);
+    }
 
     /// <summary>Whether the cluster is upgraded from a release that has the etcd API, and serves that API.</summary>
     public bool ServesEtcd { get; } =
@@ -52,6 +68,7 @@ internal sealed class TestedCluster(string directory, int electionTimeoutMs, str
     public async Task FoundAsync(string? backup = null)
     {
         await DeleteAsync();
+        IsRollingBack = false;
         var ids = Enumerable.Range(_lastId + 1, Founders).ToArray();
         var addresses = ids.ToDictionary(id => $"{id}", _ => NewAddress());
         foreach (var id in ids)
@@ -123,7 +140,7 @@ internal sealed class TestedCluster(string directory, int electionTimeoutMs, str
     public async Task AddAsync()
     {
         var id = _lastId + 1;
-        var node = Add(Options(id, new() { [$"{id}"] = NewAddress() }), joins: true, olderBuild: null);
+        var node = Add(Options(id, new() { [$"{id}"] = NewAddress() }), joins: true, WantedBuild);
         node.Start();
         node.IsTaken = false;
         await using var clerk = Connect(TimeSpan.FromMinutes(1));

@@ -21,13 +21,13 @@ internal sealed class TestedNode : IDisposable
     /// <param name="options">Its options.</param>
     /// <param name="joins">Whether it joins a cluster that exists.</param>
     /// <param name="olderBuild">
-    /// The folder of the build that it runs until <see cref="Upgrade"/>; <see langword="null"/>: it runs today's.
+    /// The folder of the build that it runs until <see cref="Install"/>; <see langword="null"/>: it runs today's.
     /// </param>
     /// <param name="log">Receives the events.</param>
     public TestedNode(string directory, NodeOptions options, bool joins, string? olderBuild, EventLog log)
     {
         (Id, Address, _joins, _log) = (options.Id, options.Members[$"{options.Id}"], joins, log);
-        _program = olderBuild is null ? NodeProcess.Program : ["dotnet", Path.Combine(olderBuild, "RaftKv.Node.dll")];
+        _program = ProgramOf(olderBuild);
         _configFile = Path.Combine(directory, $"node{Id}.json");
         _output = new StreamWriter(Path.Combine(directory, $"node{Id}.log")) { AutoFlush = true };
         // An older build refuses options that it does not know. So the file has only those that this tool sets.
@@ -101,8 +101,9 @@ internal sealed class TestedNode : IDisposable
             throw new IOException($"{string.Join(' ', command)} of n{Id} ended with exit code {process.ExitCode}.");
     }
 
-    /// <summary>Lets it run today's build from its next start on.</summary>
-    public void Upgrade() => _program = NodeProcess.Program;
+    /// <summary>Lets it run another build from its next start on.</summary>
+    /// <param name="olderBuild">The folder of that build; <see langword="null"/>: today's.</param>
+    public void Install(string? olderBuild) => _program = ProgramOf(olderBuild);
 
     /// <summary>Starts it, unless it runs or the test is over.</summary>
     public void Start()
@@ -156,6 +157,9 @@ internal sealed class TestedNode : IDisposable
         lock (_output)
             _output.Dispose();
     }
+
+    private static IReadOnlyList<string> ProgramOf(string? olderBuild) =>
+        olderBuild is null ? NodeProcess.Program : ["dotnet", Path.Combine(olderBuild, "RaftKv.Node.dll")];
 
     private async Task SignalAsync(string signal)
     {

@@ -29,7 +29,11 @@ internal static class TortureCommand
         };
         var olderBuild = new Option<string?>("--upgrade-from")
         {
-            Description = "The folder of an older build. Clusters begin with it and are upgraded node by node.",
+            Description = "The folder of an older build. Clusters begin with it, are upgraded, and return to it.",
+        };
+        var noRollback = new Option<bool>("--no-rollback")
+        {
+            Description = "Upgraded clusters do not return to the older build.",
         };
         var leaseReads = new Option<bool>("--lease-reads")
         {
@@ -37,13 +41,14 @@ internal static class TortureCommand
         };
         var command = new RootCommand("Runs a real cluster under faults and checks what its clients see.")
         {
-            minutes, seed, electionTimeout, olderBuild, leaseReads,
+            minutes, seed, electionTimeout, olderBuild, noRollback, leaseReads,
             SoakCommands.Soak(output), SoakCommands.LargeStore(output),
             LoadCommands.Loads(output), LoadCommands.Turns(output),
         };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             TimeSpan.FromMinutes(parsed.GetValue(minutes)), parsed.GetValue(seed), parsed.GetValue(electionTimeout),
-            parsed.GetValue(olderBuild), parsed.GetValue(leaseReads), output, cancellationToken));
+            parsed.GetValue(olderBuild), !parsed.GetValue(noRollback), parsed.GetValue(leaseReads), output,
+            cancellationToken));
         var parsed = command.Parse(arguments);
         var exitCode = await parsed.InvokeAsync(new InvocationConfiguration
         {
@@ -55,8 +60,8 @@ internal static class TortureCommand
     }
 
     private static async Task<int> RunAsync(
-        TimeSpan time, int seed, int electionTimeoutMs, string? olderBuild, bool leaseReads, TextWriter output,
-        CancellationToken cancellationToken)
+        TimeSpan time, int seed, int electionTimeoutMs, string? olderBuild, bool rollsBack, bool leaseReads,
+        TextWriter output, CancellationToken cancellationToken)
     {
         var directory = Directory.CreateTempSubdirectory("raftkv-torture-").FullName;
         using var log = new EventLog(output, directory);
@@ -67,7 +72,7 @@ internal static class TortureCommand
         {
             LeaseReads = leaseReads,
         };
-        var run = new TortureRun(cluster, log, directory, seed);
+        var run = new TortureRun(cluster, log, directory, seed) { RollsBack = rollsBack };
         var running = run.RunAsync(time);
         var isOver = await Task.WhenAny(running, Task.Delay(Timeout.Infinite, cancellationToken)) == running;
         cluster.Dispose();

@@ -16,7 +16,10 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
     /// <summary>How many rounds were checked.</summary>
     public int Rounds { get; private set; }
 
-    /// <summary>Runs until the time is up, and a cluster is upgraded if one should be, or something fails.</summary>
+    /// <summary>Whether an upgraded cluster returns to the older build.</summary>
+    public bool RollsBack { get; init; }
+
+    /// <summary>Runs until the time is up and a cluster has been through all its builds, or something fails.</summary>
     public async Task RunAsync(TimeSpan time)
     {
         var start = Stopwatch.GetTimestamp();
@@ -24,18 +27,21 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
         {
             await cluster.FoundAsync();
             var isComplete = false;
+            var hasArrived = false;
             while (log.Failure is null && (!isComplete || Stopwatch.GetElapsedTime(start) < time))
             {
-                if (cluster.IsUpgraded)
+                if (hasArrived && cluster.HasOlderBuild)
                 {
-                    await cluster.CheckValuesAsync("upgraded", _values);
                     _values.Clear();
                     await cluster.FoundAsync();
                 }
 
+                var wasUniform = !cluster.Nodes.Any(cluster.NeedsOtherBuild);
                 await RunRoundAsync(Rounds + 1);
                 Rounds++;
-                isComplete |= !cluster.Nodes.Any(node => node.IsOld);
+                // Members use new formats only once all are upgraded, so each stage ends with a round on one build.
+                hasArrived = !cluster.HasOlderBuild || (wasUniform && await EndStageAsync());
+                isComplete |= hasArrived;
             }
 
             if (log.Failure is null)
@@ -45,6 +51,17 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
         {
             log.Fail("run", exception.ToString());
         }
+    }
+
+    /// <summary>Ends the upgrade or the rollback.</summary>
+    /// <returns>False if a rollback follows.</returns>
+    private async Task<bool> EndStageAsync()
+    {
+        await cluster.CheckValuesAsync(cluster.IsRollingBack ? "rolled back" : "upgraded", _values);
+        if (cluster.IsRollingBack || !RollsBack)
+            return true;
+        cluster.IsRollingBack = true;
+        return false;
     }
 
     private async Task RunRoundAsync(int number)
@@ -64,7 +81,7 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
                 faults.Add(new DiskFaults(cluster, log));
             // Some rounds leave the cluster time to recover, others do not.
             var longestPauseMs = _random.Next(1_000, 15_000);
-            var upgrade = UpgradeOneAsync();
+            var upgrade = ChangeOneBuildAsync();
             var loops = faults.ConvertAll(
                 fault => RepeatAsync(fault, round, new Random(_random.Next()), longestPauseMs, end.Token));
             etcd = cluster.ServesEtcd ? new EtcdLoad(cluster, _random.Next()).RunAsync(end.Token) : null;
@@ -87,17 +104,17 @@ internal sealed class TortureRun(TestedCluster cluster, EventLog log, string dir
             log.Fail($"n{node.Id}", $"uses {node.MemoryBytes >> 20} MiB of memory");
     }
 
-    /// <summary>Upgrades a node under load. The faults upgrade only the nodes that they happen to stop.</summary>
-    private async Task UpgradeOneAsync()
+    /// <summary>Changes a node's build under load. The faults do so only for nodes that they happen to stop.</summary>
+    private async Task ChangeOneBuildAsync()
     {
-        if (cluster.Nodes.FirstOrDefault(node => node.IsOld) is not { } old || cluster.Take(_random, old) != old)
+        if (cluster.Nodes.FirstOrDefault(cluster.NeedsOtherBuild) is not { } node
+            || cluster.Take(_random, node) != node)
             return;
         await Task.Delay(_roundTime / 4);
-        log.Say($"n{old.Id}", "is stopped, and runs today's build from now on");
-        await old.StopAsync();
-        old.Upgrade();
-        old.Start();
-        old.IsTaken = false;
+        await node.StopAsync();
+        cluster.ChangeBuild(node);
+        node.Start();
+        node.IsTaken = false;
     }
 
     private static async Task RepeatAsync(

@@ -32,12 +32,8 @@ internal sealed class ProcessFaults(TestedCluster cluster, EventLog log) : IFaul
                 break;
         }
 
-        if (node.IsOld && !node.IsRunning)
-        {
-            Tell("upgrade", node, "runs today's build from now on");
-            node.Upgrade();
-        }
-
+        if (cluster.NeedsOtherBuild(node) && !node.IsRunning)
+            cluster.ChangeBuild(node);
         node.Start();
         node.IsTaken = false;
     }
