@@ -8,6 +8,13 @@ switch (args)
     case ["orders", _, var scheme, var pragmas]:
         await Orders.ServeAsync(scheme, pragmas);
         break;
+    case ["deployed", var build, var symptom]:
+        await Deployed.ServeAsync(build, symptom);
+        break;
+    case ["migrates", var outcome]:
+        return await Deployed.MigrateAsync(outcome);
+    case ["visits", var rounds, .. var paths]:
+        return await Deployed.VisitAsync(int.Parse(rounds), paths);
     case ["certificates"]:
         await Certificates.CheckAsync();
         break;

@@ -7,6 +7,8 @@ namespace RaftKv.Sim.Programs;
 /// <param name="run">Runs one request in the worker.</param>
 internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
 {
+    private const string NoteStart = "\nNote: ";
+
     /// <summary>A request that fails now and then may not do so in the failed seed's own control runs.</summary>
     private static readonly ulong[] _furtherSeeds = [1, 2, 3, 4, 5];
 
@@ -22,7 +24,12 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
         // Reductions and the search for a cause make many runs, and show none of their messages.
         var isShown = request is { Branch: null, Until: null } && (request.RecordsTrace || !request.RecordsIncidents);
         if (isShown && result is { Verdict: SeedVerdict.Failed, Property: not (null or Deployment.MigrationSucceeds) })
-            result = result with { Violation = $"{result.Violation}\n  {Diagnose(request, options, result)}" };
+        {
+            var parts = $"{result.Violation}".Split(NoteStart, 2);
+            parts[0] += $"\n  {Diagnose(request, options, result)}";
+            result = result with { Violation = string.Join(NoteStart, parts) };
+        }
+
         return result with { CpuElsewhere = _cpu };
     }
 

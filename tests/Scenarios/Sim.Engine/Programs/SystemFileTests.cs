@@ -71,6 +71,21 @@ public sealed class SystemFileTests : IDisposable
         Assert.Contains("inside quotes: --name 'x y'", Assert.Single(ArgumentText.Warnings(options)));
     }
 
+    [Fact]
+    public void A_file_describes_a_previous_build_as_a_test_does()
+    {
+        var options = Read("""
+            { "services": [ { "name": "web", "program": "A.dll", "previous": {
+                "program": "B.dll", "arguments": "x", "environment": { "Name": "v" },
+                "migration": "migrate", "rollback": true, "allowFailedRequests": true } } ] }
+            """);
+        var service = SimService.Of("web", _directory.File("A.dll"))
+            .WithPrevious(_directory.File("B.dll"), "migrate", rollback: true, allowFailedRequests: true)
+            .WithPreviousArguments("x").WithPreviousEnvironment("Name", "v");
+
+        Assert.Equivalent(service.Options, options.Services[0], strict: true);
+    }
+
     [Theory]
     [InlineData("""{ "name": "a", "program": "A.dll", "arguments": [1] }""", "arguments[0] must be a text in quotes")]
     [InlineData("""{ "name": "a", "programm": "A.dll" }""", "services[0] has the unknown field \"programm\"")]
@@ -91,6 +106,14 @@ public sealed class SystemFileTests : IDisposable
         "The host name 'a1' is taken")]
     [InlineData("""{ "name": "db", "kind": "postgres", "setup": "x" }""", "PostgreSQL takes only a name and a port")]
     [InlineData("""{ "name": "cache", "kind": "redis" }""", "dotnet add package Microsoft.Garnet")]
+    [InlineData("""{ "name": "a", "program": "A.dll", "previous": {} }""", "services[0].previous needs a \"program\"")]
+    [InlineData("""{ "name": "a", "program": "A.dll", "previous": { "program": "B.dll" } }""",
+        "B.dll, the previous build of 'a'")]
+    [InlineData("""{ "name": "a", "kind": "rabbitmq", "previous": { "program": "A.dll" } }""", "only a program can")]
+    [InlineData("""
+        { "name": "a", "program": "A.dll", "previous": { "program": "A.dll", "migration": "m" } },
+        { "name": "a-migration", "program": "A.dll" }
+        """, "The host name 'a-migration' is taken")]
     [InlineData("""{ "name" "a" }""", "line 1 is not valid JSON")]
     [InlineData("", "a list with at least one service")]
     public void A_wrong_file_is_refused_with_its_cause(string services, string cause)

@@ -1,0 +1,6 @@
+namespace Samples;
+
+internal sealed record User(int Id, string Name)
+{
+    public override string ToString() => Name;
+}
