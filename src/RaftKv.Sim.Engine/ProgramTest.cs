@@ -271,6 +271,6 @@ public sealed class ProgramTest
 /// <param name="message">The violated property, and the command that runs the seed again.</param>
 public sealed class ProgramTestException(ulong? seed, string message) : Exception(message)
 {
-    /// <summary>The seed; null if all seeds have missed a deployment or a <see cref="ProgramTest.Sometimes"/>.</summary>
+    /// <summary>The seed; null if all have missed a deployment or a <see cref="ProgramTest.Sometimes"/>.</summary>
     public ulong? Seed { get; } = seed;
 }

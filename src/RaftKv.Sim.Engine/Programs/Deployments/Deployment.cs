@@ -51,9 +51,17 @@ internal sealed class Deployment(
         RolledBack = _hasClientSeenRollback ? 1 : 0,
     };
 
-    /// <summary>Gives the copies their first build, which also runs the setup.</summary>
+    /// <summary>Prepares the hosts. The copies get their first build, which also runs the setup.</summary>
     public void Install()
     {
+        if (migration is not null)
+        {
+            migration.IsMigration = true;
+            migration.JudgesFailedStarts = true;
+            // It stays down until the deployment begins.
+            migration.HasEnded = true;
+        }
+
         foreach (var (index, copy) in copies.Index())
         {
             copy.Install(BuildOf(index, BuildAge.Previous));
