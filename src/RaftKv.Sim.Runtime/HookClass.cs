@@ -13,6 +13,9 @@ internal sealed class HookClass
     /// <summary>The full name of the class.</summary>
     public const string Name = "System.SimulatorHooks";
 
+    /// <summary>The hook that runs a static constructor of a program. It applies to every thread.</summary>
+    public const string InitializerSlot = "RunInitializer";
+
     private readonly TypeDefinition _type;
     private readonly FieldDefinition _inside;
 
@@ -28,10 +31,13 @@ internal sealed class HookClass
         _inside.CustomAttributes.Add(new CustomAttribute(threadStatic));
         AddTable("Statics", types);
         AddTable("ThreadStatics", types).CustomAttributes.Add(new CustomAttribute(threadStatic));
-        Field("Initializing", types.Int32).CustomAttributes.Add(new CustomAttribute(threadStatic));
+        Declare(InitializerSlot);
         AddEmptyMethod("GiveWay", "ThreadGivesWay");
         AddEmptyMethod("UseCollection", "ThreadUsesCollection");
+        AddEmptyMethod("Pass", "ThreadPasses", types.Int32);
+        AddEmptyMethod("Poll", "ThreadPolls", types.Int32);
         AddIdentity("LockOf");
+        AddThreadNumber("ProcessorCount", core.GetType("System.Environment"), "get_ProcessorCount");
         AddThreadNumber("CurrentThreadNumber", core.GetType("System.Environment"), "get_CurrentManagedThreadId");
         AddThreadNumber("ThreadNumber", core.GetType("System.Threading.Thread"), "get_ManagedThreadId");
     }
@@ -110,12 +116,14 @@ internal sealed class HookClass
         method.AggressiveInlining = false;
     }
 
-    private void AddEmptyMethod(string name, string slot)
+    private void AddEmptyMethod(string name, string slot, TypeReference? parameter = null)
     {
         var method = new MethodDefinition(
             name, MethodAttributes.Public | MethodAttributes.Static | MethodAttributes.HideBySig,
             _type.Module.TypeSystem.Void);
         _type.Methods.Add(method);
+        if (parameter is not null)
+            method.Parameters.Add(new ParameterDefinition(parameter));
         method.Body.GetILProcessor().Emit(OpCodes.Ret);
         Replace(method, slot);
     }

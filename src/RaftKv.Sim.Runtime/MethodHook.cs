@@ -8,6 +8,7 @@ namespace RaftKv.Sim.Runtime;
 internal sealed record MethodHook(string Type, string Method, string Parameters, string Slot)
 {
     private const string Threading = "System.Threading.";
+    private const string Files = "System.IO.RandomAccess";
     private const string Loader = "System.Runtime.Loader.AssemblyLoadContext";
     private const string Libraries = "System.Runtime.InteropServices.NativeLibrary";
     private const string Signals = "System.Runtime.InteropServices.PosixSignalRegistration";
@@ -40,11 +41,21 @@ internal sealed record MethodHook(string Type, string Method, string Parameters,
         new(Threading + "ThreadPoolWorkQueue", "Enqueue", "Object Boolean", "PoolEnqueue"),
         new(Threading + "ThreadPoolWorkQueue", "EnqueueAtHighPriority", "Object", "PoolEnqueueHigh"),
         new(Threading + "ThreadPool", "NotifyThreadBlocked", "", "PoolThreadBlocked"),
-        new(Threading + "ThreadPool", "SetMinThreads", "Int32 Int32", "PoolSetThreads"),
-        new(Threading + "ThreadPool", "SetMaxThreads", "Int32 Int32", "PoolSetThreads"),
+        new(Threading + "ThreadPool", "SetMinThreads", "Int32 Int32", "SetMinThreads"),
+        new(Threading + "ThreadPool", "SetMaxThreads", "Int32 Int32", "SetMaxThreads"),
+        new(Threading + "ThreadPool", "GetMinThreads", "Int32& Int32&", "GetMinThreads"),
+        new(Threading + "ThreadPool", "GetMaxThreads", "Int32& Int32&", "GetMaxThreads"),
+        new(Threading + "ThreadPool", "GetAvailableThreads", "Int32& Int32&", "GetAvailableThreads"),
         new(Threading + "TimerQueue", "SetTimer", "UInt32", "TimerSet"),
         new(Threading + "Thread", "GetCurrentProcessorId", "", "ProcessorId"),
         new(Threading + "Thread", "Join", "Int32", "ThreadJoin"),
+        new(Threading + "Thread", "Interrupt", "", "ThreadInterrupt"),
+        new(Threading + "Thread", "get_ThreadState", "", "StateOfThread"),
+        new(Threading + "Thread", "set_IsBackground", "Boolean", "SetBackground"),
+        new(Threading + "Thread", "GetHashCode", "", "ThreadHashCode"),
+        new(Threading + "Tasks.TaskExceptionHolder", "AddFaultException", "Object", "TaskFails") { IsAnnounced = true },
+        new(Files, "ReadAtOffset", "SafeFileHandle Span`1 Int64", "ThreadUsesFile") { IsAnnounced = true },
+        new(Files, "WriteAtOffset", "SafeFileHandle ReadOnlySpan`1 Int64", "ThreadUsesFile") { IsAnnounced = true },
         new(Threading + "Monitor", "Wait", "Object Int32", "MonitorWait"),
         new(Threading + "Monitor", "Pulse", "Object", "MonitorPulse"),
         new(Threading + "Monitor", "PulseAll", "Object", "MonitorPulseAll"),

@@ -33,6 +33,7 @@ internal sealed class ProgramRewriter : IDisposable
         new StaticsMover(module, hooks, _own.ContainsKey).Run();
         HookNativeCalls(module, new HookClass(hooks), _core);
         ThreadSwitches.Add(module, hooks);
+        new ThreadPlaces(module, hooks, _own.ContainsKey).Add();
         ThreadLocks.Replace(module, hooks);
         ThreadNumbers.Replace(module, hooks);
         // Precompiled code would not know about the changes.

@@ -57,6 +57,7 @@ internal sealed class RuntimePatcher
     {
         HookMethods();
         FixSeeds();
+        ShowProcessors(_core.Types.Where(type => type.Name == "ConcurrentExclusiveSchedulerPair"));
         foreach (var file in Directory.GetFiles(source, "*.dll").Order(StringComparer.Ordinal))
         {
             if (Path.GetFileNameWithoutExtension(file) == CoreName || Read(file) is not { } module)
@@ -67,7 +68,10 @@ internal sealed class RuntimePatcher
                 HookMethods(MethodHook.OfCryptography, module);
             if (module.Assembly.Name.Name == "System.Net.NetworkInformation")
                 HookMethods(MethodHook.OfNetworkInformation, module);
-            if (HookCalls(module))
+            var isParallel = module.Assembly.Name.Name is "System.Threading.Tasks.Parallel" or "System.Linq.Parallel";
+            if (isParallel)
+                ShowProcessors(module.GetTypes());
+            if (HookCalls(module) || isParallel)
                 Write(module);
         }
 
@@ -136,6 +140,23 @@ internal sealed class RuntimePatcher
         var count = timers.Body.Instructions.First(
             instruction => instruction.Operand is MethodReference { Name: "get_ProcessorCount" });
         (count.OpCode, count.Operand) = (OpCodes.Ldc_I4, PrivateRuntime.MaxProcesses);
+    }
+
+    /// <summary>
+    /// Shows the simulated processors to types that decide how much of a program's code runs at once. The rest of the
+    /// framework sees one processor, so that its locks do not spin.
+    /// </summary>
+    private void ShowProcessors(IEnumerable<TypeDefinition> types)
+    {
+        var count = _core.GetType(HookClass.Name).Methods.Single(method => method.Name == "ProcessorCount");
+        foreach (var method in types.SelectMany(type => type.Methods).Where(method => method.HasBody))
+        {
+            foreach (var call in method.Body.Instructions)
+            {
+                if (call.Operand is MethodReference { Name: "get_ProcessorCount", DeclaringType.Name: "Environment" })
+                    call.Operand = method.Module.ImportReference(count);
+            }
+        }
     }
 
     /// <summary>Keeps the thread that waits for events of real sockets from starting.</summary>

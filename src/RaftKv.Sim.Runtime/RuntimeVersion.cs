@@ -28,9 +28,7 @@ internal sealed record RuntimeVersion(
                 new(Threading + "Monitor", "TryEnter_Slowpath", "Object", "MonitorTryEnter"),
                 new(Threading + "Monitor", "TryEnter_Slowpath", "Object Int32", "MonitorTryEnterFor"),
                 new(Threading + "Mutex", "CreateMutexCore", "Boolean String Boolean Int32& String&", "CreateMutex"),
-                new(
-                    Threading + "Mutex", "OpenExistingWorker", "String NamedWaitHandleOptionsInternal Mutex&",
-                    "OpenMutex"),
+                new(Threading + "Mutex", "OpenMutexCore", "String Boolean Int32& String&", "OpenMutex"),
             ],
             Simulated: """
                 Dup GetFileSystemType CryptoNative_BioRead ThreadNative_Sleep
@@ -52,9 +50,9 @@ internal sealed record RuntimeVersion(
                 new(Waits, "Wait", "IntPtr Int32 Boolean", "WaitForOne"),
                 new(Waits, "Wait", "ReadOnlySpan`1 Boolean Int32", "WaitForSeveral"),
                 new(Waits, "SignalAndWait", "IntPtr IntPtr Int32", "SignalAndWait"),
-                new(Waits, "SetEvent", "IntPtr", "Signalling") { IsAnnounced = true },
-                new(Waits, "ReleaseMutex", "IntPtr", "Signalling") { IsAnnounced = true },
-                new(Waits, "ReleaseSemaphore", "IntPtr Int32", "SignallingTimes") { IsAnnounced = true },
+                new(Waits, "SetEvent", "IntPtr", "SetManagedEvent"),
+                new(Waits, "ReleaseMutex", "IntPtr", "ReleaseManagedMutex"),
+                new(Waits, "ReleaseSemaphore", "IntPtr Int32", "ReleaseManagedSemaphore"),
                 new(Waits + "/ThreadWaitInfo", "Sleep", "Int32 Boolean", "ThreadSleep"),
             ],
             Simulated: "FileSystemSupportsLocking ReadFromNonblocking WriteToNonblocking CryptoNative_SslEncrypt",

@@ -28,8 +28,7 @@ internal sealed class StaticHolder
     private readonly TypeReference _instance;
     private readonly FieldReference _table;
     private readonly FieldReference _place;
-    private readonly FieldReference _initializing;
-    private readonly MethodDefinition _failure;
+    private readonly FieldReference _runInitializer;
     private readonly string _suffix;
 
     /// <param name="type">The type whose fields move.</param>
@@ -42,9 +41,7 @@ internal sealed class StaticHolder
         var module = type.Module;
         var table = isOfThread ? "ThreadStatics" : "Statics";
         _table = module.ImportReference(hooks.Fields.Single(field => field.Name == table));
-        _initializing = module.ImportReference(hooks.Fields.Single(field => field.Name == "Initializing"));
-        _failure = hooks.Module.GetType("System.TypeInitializationException").Methods.Single(
-            method => method is { IsConstructor: true, IsPublic: true });
+        _runInitializer = module.ImportReference(hooks.Fields.Single(field => field.Name == HookClass.InitializerSlot));
         _holder = new TypeDefinition(
             "", _suffix, TypeAttributes.NestedPublic | TypeAttributes.Sealed | TypeAttributes.BeforeFieldInit,
             module.TypeSystem.Object);
@@ -118,18 +115,11 @@ internal sealed class StaticHolder
         var constructor = new MethodReference(".ctor", _type.Module.TypeSystem.Void, _instance) { HasThis = true };
         var create = Add($"create{_suffix}", _instance, il =>
         {
-            il.Body.InitLocals = true;
-            il.Body.Variables.Add(new VariableDefinition(_instance));
             il.Emit(OpCodes.Newobj, constructor);
-            il.Emit(OpCodes.Stloc_0);
-            il.Emit(OpCodes.Ldsfld, _table);
-            il.Emit(OpCodes.Ldsfld, _place);
-            il.Emit(OpCodes.Ldloc_0);
-            il.Emit(OpCodes.Stelem_Ref);
-            var end = il.Create(OpCodes.Ldloc_0);
-            if (initializer is not null)
-                Initialize(il, end);
-            il.Append(end);
+            if (initializer is null)
+                Publish(il);
+            else
+                Initialize(il);
         });
         create.NoInlining = true;
         var lookup = Add($"of{_suffix}", _instance, il =>
@@ -153,54 +143,34 @@ internal sealed class StaticHolder
         Lookup = new MethodReference(lookup.Name, _instance, _self);
     }
 
-    /// <summary>
-    /// Runs the static constructor. Threads do not change places meanwhile: others would see fields without their
-    /// values. If it throws, each use of the type fails, as in the runtime.
-    /// </summary>
-    private void Initialize(ILProcessor il, Instruction end)
+    /// <summary>Puts the new object into the table, and leaves it on the stack.</summary>
+    private void Publish(ILProcessor il)
     {
-        var call = il.Create(OpCodes.Call, new MethodReference("$cctor", _type.Module.TypeSystem.Void, _self));
-        var after = il.Create(OpCodes.Ldsfld, _initializing);
-        AddOne(OpCodes.Add, il.Create(OpCodes.Ldsfld, _initializing));
-        il.Append(call);
-        il.Emit(OpCodes.Leave, end);
-        var cause = new VariableDefinition(_type.Module.ImportReference(_failure.Parameters[1].ParameterType));
-        il.Body.Variables.Add(cause);
-        var failed = il.Create(OpCodes.Stloc_1);
-        il.Append(failed);
+        il.Body.InitLocals = true;
+        il.Body.Variables.Add(new VariableDefinition(_instance));
+        il.Emit(OpCodes.Stloc_0);
         il.Emit(OpCodes.Ldsfld, _table);
         il.Emit(OpCodes.Ldsfld, _place);
-        il.Emit(OpCodes.Ldnull);
+        il.Emit(OpCodes.Ldloc_0);
         il.Emit(OpCodes.Stelem_Ref);
-        il.Emit(OpCodes.Ldstr, _type.FullName);
-        il.Emit(OpCodes.Ldloc_1);
-        il.Emit(OpCodes.Newobj, _type.Module.ImportReference(_failure));
-        il.Emit(OpCodes.Throw);
-        AddOne(OpCodes.Sub, after);
-        il.Emit(OpCodes.Endfinally);
-        il.Body.ExceptionHandlers.Add(new ExceptionHandler(ExceptionHandlerType.Catch)
-        {
-            TryStart = call,
-            TryEnd = failed,
-            HandlerStart = failed,
-            HandlerEnd = after,
-            CatchType = cause.VariableType,
-        });
-        il.Body.ExceptionHandlers.Add(new ExceptionHandler(ExceptionHandlerType.Finally)
-        {
-            TryStart = call,
-            TryEnd = after,
-            HandlerStart = after,
-            HandlerEnd = end,
-        });
+        il.Emit(OpCodes.Ldloc_0);
+    }
 
-        void AddOne(OpCode operation, Instruction first)
-        {
-            il.Append(first);
-            il.Emit(OpCodes.Ldc_I4_1);
-            il.Emit(operation);
-            il.Emit(OpCodes.Stsfld, _initializing);
-        }
+    /// <summary>
+    /// Gives the new object and the static constructor to the simulator. That returns another object if another thread
+    /// came first.
+    /// </summary>
+    private void Initialize(ILProcessor il)
+    {
+        var types = _type.Module.TypeSystem;
+        var hook = new CallSite(types.Object);
+        foreach (var parameter in (TypeReference[])[types.Object, types.Int32, types.IntPtr, types.String])
+            hook.Parameters.Add(new ParameterDefinition(parameter));
+        il.Emit(OpCodes.Ldsfld, _place);
+        il.Emit(OpCodes.Ldftn, new MethodReference("$cctor", types.Void, _self));
+        il.Emit(OpCodes.Ldstr, _type.FullName);
+        il.Emit(OpCodes.Ldsfld, _runInitializer);
+        il.Emit(OpCodes.Calli, hook);
     }
 
     private MethodDefinition Add(string name, TypeReference returned, Action<ILProcessor> write)

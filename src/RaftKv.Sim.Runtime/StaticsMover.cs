@@ -162,7 +162,8 @@ internal sealed class StaticsMover(ModuleDefinition module, TypeDefinition hooks
     private static CustomAttribute? Attribute(ICustomAttributeProvider owner, string name) =>
         owner.CustomAttributes.FirstOrDefault(attribute => attribute.AttributeType.Name == name);
 
-    private static IMemberDefinition? Resolve(MemberReference member)
+    /// <summary>Returns a definition; null: its assembly is missing.</summary>
+    public static IMemberDefinition? Resolve(MemberReference member)
     {
         try
         {

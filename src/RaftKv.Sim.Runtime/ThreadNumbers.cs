@@ -4,8 +4,8 @@ using Mono.Cecil.Cil;
 namespace RaftKv.Sim.Runtime;
 
 /// <summary>
-/// Lets the simulator answer a program that asks for the number of a thread. The runtime's own numbers depend on
-/// earlier seeds, and programs print them or choose a lock by them.
+/// Lets the simulator answer a program that asks for the number of a thread, or of the processors. The runtime's own
+/// numbers of threads depend on earlier seeds, and programs print them or choose a lock by them.
 /// </summary>
 internal static class ThreadNumbers
 {
@@ -21,6 +21,7 @@ internal static class ThreadNumbers
                 {
                     ("get_CurrentManagedThreadId", "Environment") => "CurrentThreadNumber",
                     ("get_ManagedThreadId", "Thread") => "ThreadNumber",
+                    ("get_ProcessorCount", "Environment") => "ProcessorCount",
                     _ => null,
                 }
                 : null;

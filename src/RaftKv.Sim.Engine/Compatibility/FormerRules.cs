@@ -10,6 +10,7 @@ internal static class FormerRules
     {
         programs.TryAdd("hasThirdRules", false);
         programs.TryAdd("hasFourthRules", false);
+        programs.TryAdd("hasFifthRules", false);
         programs.TryAdd("judgesFailedStarts", false);
         programs.TryAdd("recovery", "00:01:00");
     }

@@ -32,7 +32,6 @@ internal sealed class ProgramProcess
     private readonly List<Carrier> _blocked = [];
     private readonly object?[] _statics = HookTable.NewStatics();
     private readonly FrameworkStatics _frameworkStatics;
-    private readonly Stack<object?[]> _threadStatics = [];
     private readonly PendingLookups? _lookups = Rules.AreFirst ? null : new();
     private readonly SendOrPostCallback _runItem;
     private readonly Action<object?> _runItemInside;
@@ -55,7 +54,12 @@ internal sealed class ProgramProcess
         Start = new StartWatch(Scheduler);
         FailedStart = host.JudgesFailedStarts ? new FailedStart(this) : null;
         _frameworkStatics = host.SharedStatics ?? new FrameworkStatics();
-        _runItem = RunItem;
+        Threads = new ProcessThreads(this);
+        Pool = new ProcessPool(this, RunItem);
+        Initializers = new TypeInitializers(this, _statics);
+        FaultedTasks = new FaultedTasks(this);
+        Preemption = host.SwitchesThreads ? new Preemption(this) : null;
+        _runItem = OfferItem;
         _runItemInside = static item =>
         {
             var thread = Thread.CurrentThread;
@@ -87,19 +91,26 @@ internal sealed class ProgramProcess
     public ProcessTimers Timers { get; }
     public ProcessConsole Console { get; }
     public ProcessSignals Signals { get; }
+    public ProcessThreads Threads { get; }
+    public ProcessPool Pool { get; }
+    public TypeInitializers Initializers { get; }
+    public FaultedTasks FaultedTasks { get; }
     public StartWatch Start { get; }
     public IDecisions Entropy { get; }
     public SimTime Clock => Host.Node.Time;
     public Scheduler Scheduler => Host.World.Scheduler;
+
+    /// <summary>The clock by which the program's time-outs end, in ticks of 100 ns.</summary>
+    public long NowTicks => Rules.AreFifth ? Clock.ElapsedTicks : Scheduler.NowTicks;
+
+    /// <summary>Null in a seed without the fault <c>threads</c>.</summary>
+    public Preemption? Preemption { get; }
 
     /// <summary>The generator behind <c>Random.Shared</c>, which the runtime creates for each thread.</summary>
     public object? Random { get; set; }
 
     /// <summary>The environment variables; null until the program asks for one.</summary>
     public Dictionary<string, string>? Variables { get; set; }
-
-    /// <summary>The numbers that the program sees for its threads, by those of the runtime.</summary>
-    public Dictionary<int, int> ThreadNumbers { get; } = [];
 
     /// <summary>The objects that stand for types and strings in this process's <c>lock</c> statements.</summary>
     public Dictionary<object, object> Locks { get; } = new(ReferenceEqualityComparer.Instance);
@@ -113,7 +124,7 @@ internal sealed class ProgramProcess
     public object? WaitThreads { get; set; }
 
     /// <summary>The mutexes that have a name.</summary>
-    public Dictionary<string, Mutex> Mutexes { get; } = [];
+    public Dictionary<string, NamedMutex> Mutexes { get; } = [];
 
     /// <summary>How many objects of each type have got a hash code.</summary>
     public Dictionary<nint, int> HashedObjects { get; } = [];
@@ -132,9 +143,6 @@ internal sealed class ProgramProcess
 
     /// <summary>How often the program has read a clock since it last gave way.</summary>
     public int ClockReadings { get; set; }
-
-    /// <summary>The user's threads that keep the process alive after its main method has returned.</summary>
-    public int ForegroundThreads { get; set; }
 
     /// <summary>This process's <see cref="Environment.ExitCode"/>. The runtime holds that of the current one.</summary>
     public int ExitCode => Current == this ? Environment.ExitCode : _exitCode;
@@ -176,10 +184,7 @@ internal sealed class ProgramProcess
     {
         SynchronizationContext.SetSynchronizationContext(null);
         MakeCurrent();
-        // The thread that was free last takes the next work, as in the real pool.
-        if (!_threadStatics.TryPop(out var threadStatics))
-            threadStatics = HookTable.NewThreadStatics();
-        HookTable.SetThreadStatics(threadStatics);
+        Threads.BeginWork();
         try
         {
             using (HookTable.Enter())
@@ -197,9 +202,10 @@ internal sealed class ProgramProcess
             Fail(failure);
         }
 
-        _threadStatics.Push(threadStatics);
+        Threads.EndWork();
         SynchronizationContext.SetSynchronizationContext(Loop);
         LockHooks.Released();
+        Pool.StartQueued();
     }
 
     /// <summary>Lets a new thread of the program begin after the current callback.</summary>
@@ -219,18 +225,38 @@ internal sealed class ProgramProcess
     }
 
     /// <summary>Blocks the current thread, which runs code of this process.</summary>
-    public void Block(Carrier carrier)
+    public void Block(Waiter waiter)
     {
-        _blocked.Add(carrier);
+        var thread = Threads.Current;
+        thread.Waiter = waiter;
+        if (waiter.Reason != WaitReason.Processor)
+            thread.Burst.Reset();
+        Initializers.SetVisible(thread, false);
+        _blocked.Add(waiter.Carrier);
         LockHooks.Released();
+        Pool.StartQueued();
+
         Carriers.Block();
-        _blocked.Remove(carrier);
+
+        _blocked.Remove(waiter.Carrier);
+        Initializers.SetVisible(thread, true);
+        thread.Waiter = null;
+        Threads.Current = thread;
         MakeCurrent();
         ThrowIfEnded();
     }
 
-    /// <summary>Blocks the current thread for a time.</summary>
-    public void Sleep(long ticks) => new Waiter(this).Wait(ticks);
+    /// <summary>Blocks the current thread for the time that a system call takes.</summary>
+    public void Sleep(long ticks) => new Waiter(this).Delay(ticks);
+
+    /// <summary>Lets other threads run for a time in which the current one counts as running, too.</summary>
+    public void Compute(long ticks)
+    {
+        var poolThreads = Threads.Current.IsDedicated ? 0 : 1;
+        Pool.Computing += poolThreads;
+        new Waiter(this, WaitReason.Processor).Delay(ticks);
+        Pool.Computing -= poolThreads;
+    }
 
     /// <exception cref="ProcessEndedException">The process has ended.</exception>
     public void ThrowIfEnded()
@@ -284,11 +310,25 @@ internal sealed class ProgramProcess
     private void QueueLater(Work work) =>
         Host.World.After(new TimeSpan(_nextItemTicks - Scheduler.NowTicks), () => Scheduler.Enqueue(work));
 
-    private void RunItem(object? item) => Run(_runItemInside, item);
+    /// <summary>Timers do not queue behind busy threads, which may compute until a timer cancels them.</summary>
+    private void OfferItem(object? item)
+    {
+        if (Rules.AreFifth && item?.GetType() != _timerQueue)
+            Pool.RunOrQueue(item);
+        else
+            RunItem(item);
+    }
+
+    private void RunItem(object? item)
+    {
+        Run(_runItemInside, item);
+        Preemption?.AfterItem();
+    }
 
     private void MakeCurrent()
     {
         ClockReadings = 0;
+        Preemption?.BeginTurn();
         if (Current == this)
             return;
         Current?._exitCode = Environment.ExitCode;

@@ -18,4 +18,11 @@ internal static class Rules
     /// options, a crash resets connections, a request to PostgreSQL is one step, and no stall is aimed at a message.
     /// </summary>
     public static bool AreThird { get; set; }
+
+    /// <summary>
+    /// False for a schedule that release 0.8.0 or an earlier one has saved. There, a host has one processor, the main
+    /// method runs on the pool, threads change at fewer places, nobody waits for a static initializer, and blocking
+    /// calls ignore interrupts and the host's clock.
+    /// </summary>
+    public static bool AreFifth { get; set; }
 }

@@ -60,6 +60,7 @@ internal static class FrameworkFields
         ("System.Security.Cryptography.RSACryptoServiceProvider, System.Security.Cryptography", ""),
         ("System.Text.EncodingProvider", ""),
         ("System.Threading.Tasks.TaskScheduler", "UnobservedTaskException"),
+        ("System.Threading.Thread+LocalDataStore", ""),
         ("System.Transactions.TransactionManager, System.Transactions.Local", ""),
         ("System.UriParser, System.Private.Uri", ""),
     ];

@@ -1,3 +1,4 @@
+using System.Runtime.ExceptionServices;
 using System.Runtime.InteropServices;
 
 namespace RaftKv.Sim.Programs;
@@ -10,6 +11,9 @@ internal sealed class Carrier
 
     /// <summary>A semaphore of the C library, because the runtime's own waits are simulated.</summary>
     private readonly long[] _turn = GC.AllocateArray<long>(16, pinned: true);
+
+    /// <summary>What the parked thread must do for another one, in place of going on.</summary>
+    private Action? _question;
 
     public Carrier() => _ = sem_init(_turn, 0, 0);
 
@@ -24,6 +28,42 @@ internal sealed class Carrier
 
     /// <summary>Blocks the current thread, which must be this carrier's, until another thread resumes it.</summary>
     public void Park()
+    {
+        AwaitTurn();
+        while (_question is { } question)
+        {
+            _question = null;
+            question();
+            AwaitTurn();
+        }
+    }
+
+    /// <summary>Calls a function on this carrier's thread, which is parked and stays so.</summary>
+    public T Ask<T>(Func<T> function)
+    {
+        var caller = Current;
+        T answer = default!;
+        ExceptionDispatchInfo? failure = null;
+        _question = () =>
+        {
+            try
+            {
+                answer = function();
+            }
+            catch (Exception exception)
+            {
+                failure = ExceptionDispatchInfo.Capture(exception);
+            }
+
+            caller.Resume();
+        };
+        Resume();
+        caller.AwaitTurn();
+        failure?.Throw();
+        return answer;
+    }
+
+    private void AwaitTurn()
     {
         while (sem_wait(_turn) != 0)
         {

@@ -9,7 +9,7 @@ namespace RaftKv.Sim.Programs;
 /// <remarks>
 /// When program code blocks, its thread hands over to an idle one, which goes on with the scheduler. When the wait is
 /// over, that one resumes the blocked thread and becomes idle itself, somewhere in the middle of the scheduler's loop.
-/// So threads change only when code really blocks.
+/// So threads change only when code really blocks, or when a fault asks for it.
 /// </remarks>
 internal sealed class Carriers : ICarriers
 {
@@ -20,6 +20,9 @@ internal sealed class Carriers : ICarriers
 
     /// <summary>The thread outside the world that waits until the world has run.</summary>
     private Carrier? _driver;
+
+    /// <summary>The thread that has just handed over for the last time; null: none.</summary>
+    private ExitingThread? _exiting;
 
     /// <summary>A number that grows as long as the world goes on.</summary>
     public long Progress => (_scheduler?.EventCount ?? 0) + _switches;
@@ -55,7 +58,18 @@ internal sealed class Carriers : ICarriers
         Adopt();
     }
 
-    /// <summary>Hands over for the last time, because the current thread is about to end.</summary>
+    /// <summary>Lets another thread go on with the scheduler. The current one becomes idle.</summary>
+    public void Rotate() => Resume(TakeIdle());
+
+    /// <summary>Hands over because the current thread is about to end. The world goes on when it is gone.</summary>
+    public void Exit()
+    {
+        if (IsRunning)
+            _exiting = new ExitingThread();
+        Leave();
+    }
+
+    /// <summary>Hands over for the last time.</summary>
     public void Leave()
     {
         if (_scheduler!.IsRunning)
@@ -89,19 +103,24 @@ internal sealed class Carriers : ICarriers
     public void Adopt()
     {
         Running = Thread.CurrentThread;
+        _exiting?.AwaitEnd();
+        _exiting = null;
         _switches++;
         _scheduler!.Adopt();
     }
 
-    private void HandOver()
+    private void HandOver() => TakeIdle().Resume();
+
+    private Carrier TakeIdle()
     {
         if (!_idle.TryPop(out var next))
         {
             next = new Carrier();
-            new Thread(Carry) { IsBackground = true, Name = "simulation" }.UnsafeStart(next);
+            var name = Rules.AreFifth ? ".NET TP Worker" : "simulation";
+            new Thread(Carry) { IsBackground = true, Name = name }.UnsafeStart(next);
         }
 
-        next.Resume();
+        return next;
     }
 
     private void Carry(object? carrier)

@@ -21,12 +21,8 @@ internal static class HookTable
 
     private static readonly Func<int> _isInside = Getter<int>("Inside");
     private static readonly Action<int> _setInside = Setter<int>("Inside");
-    private static readonly Func<int> _initializing = Getter<int>("Initializing");
     private static readonly Action<object?[]?> _setStatics = Setter<object?[]?>("Statics");
     private static readonly Action<object?[]?> _setThreadStatics = Setter<object?[]?>("ThreadStatics");
-
-    /// <summary>True while the current thread runs static constructors of a program.</summary>
-    public static bool IsInitializing => _initializing() > 0;
 
     /// <summary>True while the current thread runs code of a simulated program.</summary>
     public static bool IsInside => _isInside() != 0;

@@ -32,17 +32,17 @@ internal static class LockHooks
 
     public static bool MonitorTryEnterFor(object target, int milliseconds)
     {
-        using (HookTable.Leave())
-            return Enter(target, milliseconds);
+        using var outside = HookTable.Leave();
+        CheckTimeout(milliseconds);
+        return Enter(target, milliseconds);
     }
 
     public static bool MonitorWait(object target, int milliseconds)
     {
         using var outside = HookTable.Leave();
-        if (!Monitor.IsEntered(target))
-            throw new SynchronizationLockException();
-        var process = ProgramProcess.Current;
-        var waiter = new Waiter(process);
+        CheckTimeout(milliseconds);
+        CheckEntered(target);
+        var waiter = new Waiter(ProgramProcess.Current, WaitReason.Pulse);
         if (!_sleepers.TryGetValue(target, out var sleepers))
             _sleepers.Add(target, sleepers = []);
         sleepers.Add(waiter);
@@ -59,7 +59,7 @@ internal static class LockHooks
                 _sleepers.Remove(target);
             // Also the code of an ended process leaves its locks in order.
             for (; depth > 0; depth--)
-                Enter(target, -1);
+                Enter(target, -1, isInterruptible: false);
         }
     }
 
@@ -111,25 +111,38 @@ internal static class LockHooks
         _sleepers.Clear();
     }
 
-    private static bool Enter(object target, int milliseconds)
+    private static bool Enter(object target, int milliseconds, bool isInterruptible = true)
     {
         if (Monitor.TryEnter(target))
             return true;
         var process = ProgramProcess.Current;
         var deadline = milliseconds < 0
             ? long.MaxValue
-            : process.Scheduler.NowTicks + (milliseconds * TimeSpan.TicksPerMillisecond);
-        while (process.Scheduler.NowTicks < deadline)
+            : process.NowTicks + (milliseconds * TimeSpan.TicksPerMillisecond);
+        while (process.NowTicks < deadline)
         {
-            var waiter = new Waiter(process);
+            var waiter = new Waiter(process, WaitReason.Lock) { Subject = target, IsInterruptible = isInterruptible };
             _contenders.Add((target, waiter));
-            if (!waiter.Wait(milliseconds < 0 ? -1 : deadline - process.Scheduler.NowTicks))
-                _contenders.Remove((target, waiter));
+            try
+            {
+                waiter.Wait(milliseconds < 0 ? -1 : deadline - process.NowTicks);
+            }
+            finally
+            {
+                _contenders.RemoveAll(contender => contender.Waiter == waiter);
+            }
+
             if (Monitor.TryEnter(target))
                 return true;
         }
 
         return false;
+    }
+
+    private static void CheckTimeout(int millisecondsTimeout)
+    {
+        if (Rules.AreFifth)
+            ArgumentOutOfRangeException.ThrowIfLessThan(millisecondsTimeout, Timeout.Infinite);
     }
 
     private static void CheckEntered(object target)

@@ -11,22 +11,22 @@ internal static unsafe class MutexHooks
 {
     private const int AlreadyExists = 183;
     private const int NameNotFound = 1;
+    private const int FileNotFound = 2;
 
     public static object CreateNamedMutex(bool isOwned, object name, bool isOfUser, bool* isNew)
     {
         using var outside = HookTable.Leave();
-        var (mutexes, text) = (ProgramProcess.Current.Mutexes, (string)name);
-        *isNew = !mutexes.ContainsKey(text);
-        if (*isNew)
-            mutexes[text] = new Mutex(isOwned);
-        return Borrow(mutexes[text]);
+        var mutex = Find(name);
+        *isNew = mutex is null;
+        mutex ??= ProgramProcess.Current.Mutexes[KeyOf(name)] = new NamedMutex(new Mutex(isOwned));
+        return mutex.Open();
     }
 
     public static int OpenNamedMutex(object name, bool isOfUser, void* handle)
     {
         using var outside = HookTable.Leave();
-        var found = ProgramProcess.Current.Mutexes.GetValueOrDefault($"{name}");
-        Unsafe.AsRef<SafeWaitHandle?>(handle) = found is null ? null : Borrow(found);
+        var found = Find(name);
+        Unsafe.AsRef<SafeWaitHandle?>(handle) = found?.Open();
         return found is null ? NameNotFound : 0;
     }
 
@@ -44,14 +44,23 @@ internal static unsafe class MutexHooks
     }
 
     /// <summary>The form of .NET 10.</summary>
-    public static int OpenMutex(object name, int options, void* result)
+    public static object OpenMutex(object name, bool isOfUser, int* error, void* details)
     {
         using var outside = HookTable.Leave();
-        var found = ProgramProcess.Current.Mutexes.GetValueOrDefault($"{name}");
-        Unsafe.AsRef<Mutex?>(result) = found is null ? null : new Mutex { SafeWaitHandle = Borrow(found) };
-        return found is null ? NameNotFound : 0;
+        var found = Find(name);
+        Unsafe.AsRef<string?>(details) = null;
+        *error = found is null ? FileNotFound : 0;
+        return found?.Open() ?? new SafeWaitHandle();
     }
 
-    private static SafeWaitHandle Borrow(Mutex mutex) =>
-        new(mutex.SafeWaitHandle.DangerousGetHandle(), ownsHandle: false);
+    private static NamedMutex? Find(object name) =>
+        ProgramProcess.Current.Mutexes.GetValueOrDefault(KeyOf(name)) is { Exists: true } mutex ? mutex : null;
+
+    /// <summary>A name without a prefix is local, too.</summary>
+    private static string KeyOf(object name)
+    {
+        const string Local = @"Local\";
+        var text = (string)name;
+        return Rules.AreFifth && text.StartsWith(Local, StringComparison.Ordinal) ? text[Local.Length..] : text;
+    }
 }

@@ -1,34 +1,37 @@
 namespace RaftKv.Sim.Programs;
 
-/// <summary>Leads the native wait handles of .NET 10 to <see cref="HandleHooks"/>.</summary>
+/// <summary>Leads the native wait handles of .NET 10 to <see cref="HandleWaits"/>.</summary>
 internal static unsafe class NativeHandleHooks
 {
     public static int WaitHandle_WaitOneCore(nint handle, int milliseconds, int useTrivialWaits) =>
-        HandleHooks.WaitFor([handle], waitsForAll: false, milliseconds, Poll);
+        HandleWaits.WaitFor([handle], waitsForAll: false, milliseconds, Poll, isInterruptible: useTrivialWaits == 0);
 
     public static int WaitHandle_WaitMultipleIgnoringSyncContext(
         nint* handles, int count, int waitAll, int milliseconds) =>
-        HandleHooks.WaitFor(new ReadOnlySpan<nint>(handles, count), waitAll != 0, milliseconds, Poll);
+        HandleWaits.WaitFor(new ReadOnlySpan<nint>(handles, count), waitAll != 0, milliseconds, Poll);
 
     public static int SetEvent(nint handle)
     {
-        HandleHooks.Signalling(handle);
-        using (HookTable.Leave())
-            return Originals.SetEvent(handle);
+        using var outside = HookTable.Leave();
+        var result = Originals.SetEvent(handle);
+        HandleWaits.Offer(handle);
+        return result;
     }
 
     public static int ReleaseMutex(nint handle)
     {
-        HandleHooks.Signalling(handle);
-        using (HookTable.Leave())
-            return Originals.ReleaseMutex(handle);
+        using var outside = HookTable.Leave();
+        var result = Originals.ReleaseMutex(handle);
+        HandleWaits.Offer(handle);
+        return result;
     }
 
     public static int ReleaseSemaphore(nint handle, int count, int* previous)
     {
-        HandleHooks.Signalling(handle);
-        using (HookTable.Leave())
-            return Originals.ReleaseSemaphore(handle, count, previous);
+        using var outside = HookTable.Leave();
+        var result = Originals.ReleaseSemaphore(handle, count, previous);
+        HandleWaits.Offer(handle);
+        return result;
     }
 
     private static int Poll(ReadOnlySpan<nint> handles, bool waitsForAll, int milliseconds)

@@ -12,6 +12,8 @@ internal static class PoolHooks
 
     private static ProgramProcess? _ownerOfWaitThreads;
 
+    private static ProcessPool Pool => ProgramProcess.Current.Pool;
+
     /// <summary>
     /// Gives the pool the threads with which the present process waits for <c>RegisterWaitForSingleObject</c>. They are
     /// threads of that process, and end with it.
@@ -37,7 +39,42 @@ internal static class PoolHooks
     /// <summary>The pool always has another thread, so it need not start one when a thread blocks.</summary>
     public static bool PoolThreadBlocked() => false;
 
-    public static bool PoolSetThreads(int workers, int completions) => true;
+    public static bool SetMinThreads(int workers, int completions) =>
+        !Rules.AreFifth || Pool.TrySetMinimum(workers, completions);
+
+    public static bool SetMaxThreads(int workers, int completions) =>
+        !Rules.AreFifth || Pool.TrySetMaximum(workers, completions);
+
+    public static void GetMinThreads(out int workers, out int completions)
+    {
+        using var outside = HookTable.Leave();
+        if (Rules.AreFifth)
+            (workers, completions) = Pool.Minimum;
+        else
+            ThreadPool.GetMinThreads(out workers, out completions);
+    }
+
+    public static void GetMaxThreads(out int workers, out int completions)
+    {
+        using var outside = HookTable.Leave();
+        if (Rules.AreFifth)
+            (workers, completions) = Pool.Maximum;
+        else
+            ThreadPool.GetMaxThreads(out workers, out completions);
+    }
+
+    public static void GetAvailableThreads(out int workers, out int completions) =>
+        GetMaxThreads(out workers, out completions);
+
+    /// <summary>Redis has one thread, and so needs no more than one processor.</summary>
+    public static int ProcessorCount() =>
+        Rules.AreFifth && !ProgramProcess.Current.Host.IsRedis ? ProcessPool.Processors : 1;
+
+    public static void TaskFails(object holder, object exception)
+    {
+        using (HookTable.Leave())
+            ProgramProcess.Current.FaultedTasks.Add(holder);
+    }
 
     public static bool TimerSet(object timerQueue, uint milliseconds)
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Globalization;
 using System.Reflection;
 using System.Reflection.Emit;
@@ -38,7 +39,7 @@ internal static class StaticFieldHooks
             }
         }
 
-        if (info.IsInitOnly && !HookTable.IsInitializing)
+        if (info.IsInitOnly && !TypeInitializers.IsInitializing)
             throw new FieldAccessException($"Cannot set the readonly static field '{info.Name}'.");
         Call(setter, [value]);
     }
@@ -55,6 +56,11 @@ internal static class StaticFieldHooks
         else
             ((ILGenerator)generator).Emit(code, (FieldInfo)field!);
     }
+
+    /// <inheritdoc cref="TypeInitializers.Run"/>
+    [StackTraceHidden]
+    public static object RunInitializer(object fields, int place, nint code, string type) =>
+        ProgramProcess.Current.Initializers.Run(fields, place, code, type);
 
     /// <summary>Runs the static constructor of a type.</summary>
     public static void Initialize(RuntimeTypeHandle type)

@@ -9,68 +9,99 @@ internal static class ThreadHooks
 
     private static readonly FieldInfo _helper = typeof(Thread).GetField("_startHelper", Hidden)!;
     private static readonly FieldInfo _start = _helper.FieldType.GetField("_start", Hidden)!;
-    private static readonly Dictionary<Thread, List<Waiter>> _alive = [];
-    private static readonly TimeSpan _longSwitch = TimeSpan.FromMicroseconds(200);
+
+    private static ProcessThreads Threads => ProgramProcess.Current.Threads;
 
     public static void ThreadStarting(object started)
     {
         using var outside = HookTable.Leave();
-        var (thread, process) = ((Thread)started, ProgramProcess.Current);
-        process.ThrowIfEnded();
+        var thread = (Thread)started;
+        ProgramProcess.Current.ThrowIfEnded();
+        if (!IsUnstarted(thread))
+            return; // The runtime refuses a second start.
         var helper = _helper.GetValue(thread)!;
-        var carrier = new Carrier();
-        _start.SetValue(helper, _start.GetValue(helper) switch
+        Action<object?> code = _start.GetValue(helper) switch
         {
-            ThreadStart start => (ThreadStart)(() => Run(_ => start(), null)),
-            ParameterizedThreadStart start => new ParameterizedThreadStart(argument => Run(start.Invoke, argument)),
+            ThreadStart start => _ => start(),
+            ParameterizedThreadStart start => start.Invoke,
             var other => throw new InvalidOperationException($"A thread starts with {other}."),
-        });
-        _alive.Add(thread, []);
-        if (!thread.IsBackground)
-            process.ForegroundThreads++;
-        process.StartThread(carrier);
+        };
+        _start.SetValue(helper, new ParameterizedThreadStart(Threads.Start(thread, code)));
+    }
 
-        void Run(Action<object?> code, object? argument)
+    public static bool ThreadJoin(object joined, int milliseconds)
+    {
+        using var outside = HookTable.Leave();
+        var real = (Thread)joined;
+        if (Rules.AreFifth && (milliseconds < Timeout.Infinite || IsUnstarted(real)))
+            return real.Join(milliseconds); // This throws.
+        if (Threads.Find(real) is not { } thread || !(thread.IsDedicated || Rules.AreFifth))
+            return true;
+        Threads.Current.ThrowIfInterrupted();
+        if (milliseconds == 0)
+            return false;
+        var waiter = new Waiter(ProgramProcess.Current, WaitReason.Join) { Subject = real };
+        thread.Joiners.Add(waiter);
+        try
         {
-            carrier.Adopt();
-            carrier.Park();
-            process.RunThread(carrier, code, argument);
-            if (_alive.Remove(thread, out var joining))
-                joining.ForEach(waiter => waiter.Wake());
-            if (!thread.IsBackground && --process.ForegroundThreads == 0)
-                process.Host.LastThreadEnded(process);
-            ProgramProcess.Carriers.Leave();
+            return waiter.Wait(milliseconds * TimeSpan.TicksPerMillisecond);
+        }
+        finally
+        {
+            thread.Joiners.Remove(waiter);
         }
     }
 
-    public static bool ThreadJoin(object thread, int milliseconds)
+    public static void ThreadInterrupt(object interrupted)
     {
         using var outside = HookTable.Leave();
-        if (!_alive.TryGetValue((Thread)thread, out var joining))
-            return true;
-        if (milliseconds == 0)
-            return false;
-        var waiter = new Waiter(ProgramProcess.Current);
-        joining.Add(waiter);
-        return waiter.Wait(milliseconds * TimeSpan.TicksPerMillisecond);
+        var thread = (Thread)interrupted;
+        if (!Rules.AreFifth)
+            thread.Interrupt();
+        else if (thread.IsAlive || IsUnstarted(thread))
+            Threads.Of(thread).Interrupt();
+    }
+
+    public static int StateOfThread(object asked)
+    {
+        using var outside = HookTable.Leave();
+        var thread = (Thread)asked;
+        var isWaiting = Rules.AreFifth && Threads.Find(thread)?.Waiter is { IsInterruptible: true };
+        return (int)(isWaiting ? thread.ThreadState | ThreadState.WaitSleepJoin : thread.ThreadState);
+    }
+
+    public static void SetBackground(object changed, bool isBackground)
+    {
+        using var outside = HookTable.Leave();
+        var thread = (Thread)changed;
+        thread.IsBackground = isBackground;
+        if (Rules.AreFifth && thread.IsAlive)
+            Threads.BackgroundChanged(thread);
     }
 
     public static int CurrentThreadNumber() => ThreadNumber(Thread.CurrentThread);
 
-    public static int ThreadNumber(object thread)
-    {
-        var (numbers, real) = (ProgramProcess.Current.ThreadNumbers, ((Thread)thread).ManagedThreadId);
-        return numbers.TryGetValue(real, out var number) ? number : numbers[real] = numbers.Count + 1;
-    }
+    public static int ThreadNumber(object thread) => Threads.NumberOf((Thread)thread);
 
-    public static void ThreadNative_Sleep(int milliseconds)
-    {
-        using (HookTable.Leave())
-            ProgramProcess.Current.Sleep(
-                milliseconds == 0 ? TimeSpan.TicksPerMicrosecond : milliseconds * TimeSpan.TicksPerMillisecond);
-    }
+    public static int ThreadHashCode(object thread) =>
+        Rules.AreFifth ? ThreadNumber(thread) : ((Thread)thread).ManagedThreadId;
 
-    public static void ThreadSleep(int milliseconds, bool isInterruptible) => ThreadNative_Sleep(milliseconds);
+    public static void ThreadNative_Sleep(int milliseconds) => ThreadSleep(milliseconds, isInterruptible: true);
+
+    public static void ThreadSleep(int milliseconds, bool isInterruptible)
+    {
+        using var outside = HookTable.Leave();
+        if (isInterruptible)
+            Threads.Current.ThrowIfInterrupted();
+        if (milliseconds == 0)
+        {
+            _ = ThreadNative_YieldThread();
+            return;
+        }
+
+        var waiter = new Waiter(ProgramProcess.Current, WaitReason.Sleep) { IsInterruptible = isInterruptible };
+        waiter.Wait(milliseconds * TimeSpan.TicksPerMillisecond);
+    }
 
     /// <summary>
     /// Lets all other threads that are ready run first. It takes a moment: a program may do this until time has passed.
@@ -78,39 +109,9 @@ internal static class ThreadHooks
     public static int ThreadNative_YieldThread()
     {
         using (HookTable.Leave())
-            ProgramProcess.Current.Sleep(TimeSpan.TicksPerMicrosecond);
+            ProgramProcess.Current.Compute(TimeSpan.TicksPerMicrosecond);
         return 1;
     }
 
-    /// <summary>
-    /// Sometimes lets others run first. Called before each lock and atomic operation of a program.
-    /// </summary>
-    public static void ThreadGivesWay()
-    {
-        var process = ProgramProcess.Current;
-        if (!process.Host.SwitchesThreads || process.HasEnded || HookTable.IsInitializing)
-            return;
-        using var outside = HookTable.Leave();
-        var choose = process.Host.Switches;
-        if (choose.Choose("give way", 16) > 0)
-            return;
-        try
-        {
-            process.Sleep(choose.Choose("how long", 2) * choose.Exponential("time", _longSwitch).Ticks);
-        }
-        catch (ProcessEndedException)
-        {
-            // The program may be about to release a lock. Its next wait ends it.
-        }
-    }
-
-    /// <summary>Each call of a concurrent collection is atomic, but two in a row are not.</summary>
-    public static void ThreadUsesCollection()
-    {
-        if (!Rules.AreFirst)
-            ThreadGivesWay();
-    }
-
-    /// <summary>Forgets the threads of a world that has ended.</summary>
-    internal static void Reset() => _alive.Clear();
+    private static bool IsUnstarted(Thread thread) => thread.ThreadState.HasFlag(ThreadState.Unstarted);
 }

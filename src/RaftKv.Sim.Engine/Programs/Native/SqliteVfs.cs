@@ -121,7 +121,7 @@ internal static unsafe class SqliteVfs
     [UnmanagedCallersOnly]
     private static int Sleep(nint vfs, int microseconds) => Blocking(() =>
     {
-        ProgramProcess.Current.Sleep(microseconds * TimeSpan.TicksPerMicrosecond);
+        new Waiter(ProgramProcess.Current).Wait(microseconds * TimeSpan.TicksPerMicrosecond);
         return microseconds;
     });
 

@@ -8,11 +8,13 @@ internal sealed class StuckServers
     private readonly List<ProgramHost> _servers;
     private readonly Scheduler _scheduler;
     private readonly long _repairTicks;
+    private readonly long _messagesAtRepair;
 
     /// <summary>Begins to watch, at the moment of the repair.</summary>
     public StuckServers(List<ProgramHost> servers, Scheduler scheduler)
     {
         (_servers, _scheduler, _repairTicks) = (servers, scheduler, scheduler.NowTicks);
+        _messagesAtRepair = Messages;
         // The errors of a server that stays down may say why it has ended.
         foreach (var server in servers.Where(server => !server.HasEnded))
             server.Errors.Clear();
@@ -24,6 +26,11 @@ internal sealed class StuckServers
 
     /// <summary>True if no server is down, or has restarted since the repair.</summary>
     public bool AllKeptRunning => _servers.TrueForAll(server => EndOf(server) is null);
+
+    /// <summary>True if there are servers, and the network has delivered a message since the repair.</summary>
+    public bool HasTraffic => Messages > _messagesAtRepair;
+
+    private long Messages => _servers is [var any, ..] ? any.World.Network.MessageCount : 0;
 
     /// <summary>Names the servers that have ended, and then each server's most repeated error.</summary>
     public IEnumerable<string> Describe() => _servers.Select(EndOf).Concat(_servers.Select(ErrorOf)).OfType<string>();

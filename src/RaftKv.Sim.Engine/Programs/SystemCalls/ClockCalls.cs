@@ -4,8 +4,8 @@ namespace RaftKv.Sim.Programs;
 internal static unsafe class ClockCalls
 {
     /// <summary>
-    /// The number of readings that take no time. Computing takes no virtual time, so a loop that waits for the clock to
-    /// move would never end. Each further reading therefore lets a little time pass.
+    /// The number of readings that take no time, unless <see cref="Rules.AreFifth"/>. Each further reading lets a
+    /// little time pass, so that a loop that waits for the clock ends.
     /// </summary>
     private const int FreeReadings = 200;
 
@@ -53,7 +53,9 @@ internal static unsafe class ClockCalls
     private static ProgramProcess Reader()
     {
         var process = ProgramProcess.Current;
-        if (++process.ClockReadings > FreeReadings)
+        if (Rules.AreFifth)
+            process.Threads.Current.Burst.AddReading();
+        else if (++process.ClockReadings > FreeReadings)
             LetTimePass(process);
         return process;
     }

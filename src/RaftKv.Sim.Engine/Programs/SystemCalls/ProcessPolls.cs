@@ -60,15 +60,15 @@ internal sealed class ProcessPolls(ProgramProcess process)
     {
         var deadline = milliseconds < 0
             ? long.MaxValue
-            : process.Scheduler.NowTicks + (milliseconds * TimeSpan.TicksPerMillisecond);
+            : process.NowTicks + (milliseconds * TimeSpan.TicksPerMillisecond);
         while (true)
         {
             var count = Collect(_polls[poll], ready);
-            if (count > 0 || process.Scheduler.NowTicks >= deadline)
+            if (count > 0 || process.NowTicks >= deadline)
                 return count;
             var waiter = new Waiter(process);
             _waiters.Add(waiter);
-            waiter.Wait(milliseconds < 0 ? -1 : deadline - process.Scheduler.NowTicks);
+            waiter.Wait(milliseconds < 0 ? -1 : deadline - process.NowTicks);
             _waiters.Remove(waiter);
         }
     }

@@ -37,7 +37,9 @@ internal sealed class ProcessSockets(ProgramProcess process)
     public int Bind(ProgramSocket socket, Endpoint local)
     {
         if (local.Port == 0)
-            local = local with { Port = NextPort() };
+            local = local with { Port = FreePort() };
+        if (local.Port == 0)
+            return SocketError.AddressInUse;
         if (_open.Values.Any(other => other != socket && other.Local == local && other.IsVersion6 == socket.IsVersion6
             && !other.IsConnected))
             return SocketError.AddressInUse;
@@ -47,8 +49,8 @@ internal sealed class ProcessSockets(ProgramProcess process)
 
     public int Listen(ProgramSocket socket)
     {
-        if (socket.Local.Port == 0)
-            Bind(socket, default);
+        if (socket.Local.Port == 0 && Bind(socket, default) != SocketError.None && Rules.AreFifth)
+            return SocketError.AddressInUse;
         socket.Listen();
         OpenOrClose(socket.Local.Port);
         return SocketError.None;
@@ -58,7 +60,9 @@ internal sealed class ProcessSockets(ProgramProcess process)
     {
         var isLocal = IsLoopback(remote.Address) || (remote.Address == Endpoint.Any && !Rules.AreFirst);
         if (socket.Local.Port == 0)
-            socket.Local = new Endpoint(isLocal ? Endpoint.Loopback : OwnAddress, NextPort());
+            socket.Local = new Endpoint(isLocal ? Endpoint.Loopback : OwnAddress, FreePort());
+        if (socket.Local.Port == 0)
+            return SocketError.AddressInUse;
         if (isLocal)
             return socket.Connect(remote with { Address = Endpoint.Loopback }, AddressOf(OwnName, remote.Port, true));
         var address = remote.Address is Endpoint.Any or Endpoint.Loopback ? OwnAddress : remote.Address;
@@ -119,6 +123,20 @@ internal sealed class ProcessSockets(ProgramProcess process)
         socket.Options.Inherit(listener.Options);
         socket.Adopt(connection, new Endpoint(own, port), new Endpoint(other, NextPort()));
         listener.AddPending(socket);
+    }
+
+    /// <summary>Returns an ephemeral port that no socket has; 0: all are in use.</summary>
+    private ushort FreePort()
+    {
+        var used = _open.Values.Select(socket => socket.Local.Port).ToHashSet();
+        for (var left = ushort.MaxValue - FirstEphemeralPort; left >= 0; left--)
+        {
+            var port = NextPort();
+            if (!used.Contains(port) || !Rules.AreFifth)
+                return port;
+        }
+
+        return 0;
     }
 
     private ushort NextPort() => _nextPort == ushort.MaxValue ? _nextPort = FirstEphemeralPort : _nextPort++;

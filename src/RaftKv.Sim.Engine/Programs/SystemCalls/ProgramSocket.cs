@@ -237,14 +237,14 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     /// <returns>False after the time-out.</returns>
     public bool WaitUntil(Func<bool> isDone, long timeoutTicks)
     {
-        var deadline = timeoutTicks < 0 ? long.MaxValue : process.Scheduler.NowTicks + timeoutTicks;
+        var deadline = timeoutTicks < 0 ? long.MaxValue : process.NowTicks + timeoutTicks;
         while (!isDone())
         {
-            if (process.Scheduler.NowTicks >= deadline)
+            if (process.NowTicks >= deadline)
                 return false;
             var waiter = new Waiter(process);
             _waiters.Add(waiter);
-            waiter.Wait(timeoutTicks < 0 ? -1 : deadline - process.Scheduler.NowTicks);
+            waiter.Wait(timeoutTicks < 0 ? -1 : deadline - process.NowTicks);
             _waiters.Remove(waiter);
         }
 

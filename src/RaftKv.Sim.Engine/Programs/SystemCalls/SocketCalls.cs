@@ -136,7 +136,7 @@ internal static unsafe class SocketCalls
         var process = ProgramProcess.Current;
         var deadline = milliseconds < 0
             ? long.MaxValue
-            : process.Scheduler.NowTicks + (milliseconds * TimeSpan.TicksPerMillisecond);
+            : process.NowTicks + (milliseconds * TimeSpan.TicksPerMillisecond);
         while (true)
         {
             *triggered = 0;
@@ -151,9 +151,9 @@ internal static unsafe class SocketCalls
                     ++*triggered;
             }
 
-            if (*triggered > 0 || process.Scheduler.NowTicks >= deadline)
+            if (*triggered > 0 || process.NowTicks >= deadline)
                 return SocketError.None;
-            process.Sleep(Math.Min(TimeSpan.TicksPerMillisecond, deadline - process.Scheduler.NowTicks));
+            process.Sleep(Math.Min(TimeSpan.TicksPerMillisecond, deadline - process.NowTicks));
         }
     }
 

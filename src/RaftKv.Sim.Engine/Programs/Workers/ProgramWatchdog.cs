@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Reflection;
 using System.Runtime;
-using System.Runtime.Loader;
 using RaftKv.Diagnostics;
 using RaftKv.Sim.World;
 
@@ -84,18 +83,15 @@ internal sealed class ProgramWatchdog
     {
         using var outside = HookTable.Leave();
         var frames = new StackTrace(fNeedFileInfo: true).GetFrames();
-        var first = Array.FindIndex(frames, IsOfProgram);
+        var first = Array.FindIndex(frames, UserFrames.IsOfProgram);
         if (first < 0)
             return ProcessCalls.Callers();
-        var own = $"{new StackTrace(frames.Where(IsOfProgram).Take(MostFrames))}".TrimEnd();
+        var own = $"{new StackTrace(frames.Where(UserFrames.IsOfProgram).Take(MostFrames))}".TrimEnd();
         var called = frames[first - 1].GetMethod();
         return called?.DeclaringType is { IsVisible: true } type && type != typeof(AppContext)
             ? $"{own}\n  It is inside {type}.{called.Name}."
             : own;
     }
-
-    private static bool IsOfProgram(StackFrame frame) => frame.GetMethod()?.DeclaringType is { } type
-        && AssemblyLoadContext.GetLoadContext(type.Assembly) is ProgramAssemblies;
 
     private static string Describe(TimeSpan cpu)
     {

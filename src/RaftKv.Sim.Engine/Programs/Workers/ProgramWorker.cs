@@ -26,12 +26,12 @@ internal static class ProgramWorker
     /// <summary>The classes whose public methods are hooks.</summary>
     public static Type[] HookClasses =>
     [
-        typeof(PoolHooks), typeof(ThreadHooks), typeof(LockHooks), typeof(HandleHooks), typeof(ClockCalls),
+        typeof(PoolHooks), typeof(ThreadHooks), typeof(LockHooks), typeof(SwitchHooks), typeof(ClockCalls),
         typeof(FileCalls), typeof(FileStateCalls), typeof(SocketCalls), typeof(SocketOptionCalls), typeof(HostCalls),
         typeof(ProcessCalls), typeof(LibraryCalls), typeof(VariableCalls), typeof(LoaderHooks),
         typeof(StaticFieldHooks), typeof(TlsHooks), typeof(SqliteHooks), typeof(AssertionHooks),
         typeof(MachineCalls), typeof(WatcherCalls), typeof(MutexHooks), typeof(IdentityHooks), typeof(SignalHooks),
-        typeof(NativeHandleHooks),
+        typeof(NativeHandleHooks), typeof(ManagedHandleHooks),
     ];
 
     /// <summary>
@@ -66,6 +66,7 @@ internal static class ProgramWorker
         Install();
         Rules.AreFirst = settings.Options.HasFirstRules;
         Rules.AreThird = settings.Options.HasThirdRules;
+        Rules.AreFifth = settings.Options.HasFifthRules;
         if (Fence.Raise() is { } gap)
             Warn($"{Warning}native code could change real files or reach real addresses, because {gap}.");
         var watchdog = new ProgramWatchdog(ProgramProcess.Carriers, () => HasInputEnded(milliseconds: 0), GiveUp)

@@ -1,0 +1,53 @@
+using Microsoft.Win32.SafeHandles;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>Hooks of the places where a thread may have to let others run, although it does not wait.</summary>
+internal static class SwitchHooks
+{
+    /// <summary>The number of the place inside all file calls.</summary>
+    private const int FilePlace = -1;
+
+    /// <summary>Called before each lock and atomic operation of a program.</summary>
+    public static void ThreadGivesWay()
+    {
+        CountPoll();
+        ProgramProcess.Current.Preemption?.AtLock();
+    }
+
+    /// <summary>Each call of a concurrent collection is atomic, but two in a row are not.</summary>
+    public static void ThreadUsesCollection()
+    {
+        if (!Rules.AreFirst)
+            ThreadGivesWay();
+    }
+
+    /// <summary>Called at the <see cref="Runtime.ThreadPlaces"/>.</summary>
+    public static void ThreadPasses(int place)
+    {
+        if (Rules.AreFifth)
+            ProgramProcess.Current.Preemption?.AtPlace(place);
+    }
+
+    /// <summary>The same for a call into <c>System.Threading</c>, which a loop may repeat until others act.</summary>
+    public static void ThreadPolls(int place)
+    {
+        CountPoll();
+        ThreadPasses(place);
+    }
+
+    /// <summary>Called before a read or write: a method such as <c>File.AppendAllText</c> is not atomic.</summary>
+    public static void ThreadUsesFile(object file, ReadOnlySpan<byte> buffer, long offset)
+    {
+        // The framework reads some real files only in the first seed.
+        if (((SafeFileHandle)file).DangerousGetHandle() >= ProgramProcess.FirstDescriptor)
+            ThreadPasses(FilePlace);
+    }
+
+    private static void CountPoll()
+    {
+        // Redis runs one command or script at a time.
+        if (Rules.AreFifth && ProgramProcess.Current is { Host.IsRedis: false } process)
+            process.Threads.Current.Burst.AddPoll();
+    }
+}

@@ -1,0 +1,140 @@
+using System.Diagnostics;
+using System.Reflection;
+using Mono.Cecil;
+using RaftKv.Scenarios.Documents;
+using RaftKv.Sim;
+using RaftKv.Sim.Programs;
+using RaftKv.Sim.World;
+using Xunit;
+
+namespace RaftKv.Scenarios.Programs;
+
+/// <summary>The programs in <c>tests/Fixtures/Threads</c> get the verdicts of a real machine.</summary>
+public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
+{
+    private static readonly string _program = SampleRunTests.ProgramOf("tests/Fixtures/Threads");
+
+    [ProgramTheory]
+    [InlineData("ThreadMembers")]
+    [InlineData("PoolMembers")]
+    [InlineData("MonitorMembers")]
+    [InlineData("HandleMembers")]
+    [InlineData("Initializers")]
+    public async Task Calls_have_the_results_of_the_real_runtime(string calls)
+    {
+        var start = new ProcessStartInfo("dotnet", [_program, calls, "Print"]) { RedirectStandardOutput = true };
+        using var process = Process.Start(start)!;
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        using var ending = deadline.Token.Register(process.Kill);
+        var real = await process.StandardOutput.ReadToEndAsync();
+        await process.WaitForExitAsync();
+        Assert.Equal(0, process.ExitCode);
+
+        foreach (var simulated in workers.Trace(Client($"{calls} Print", FaultKinds.Threads), seeds: 8))
+        {
+            Assert.Null(simulated.Violation);
+            Assert.Equal(real.TrimEnd(), string.Join('\n', simulated.Lines(TraceKind.Output)));
+        }
+    }
+
+    [ProgramTheory]
+    [InlineData(typeof(Thread), "ThreadMembers")]
+    [InlineData(typeof(ThreadPool), "PoolMembers")]
+    [InlineData(typeof(RegisteredWaitHandle), "PoolMembers")]
+    [InlineData(typeof(Monitor), "MonitorMembers")]
+    [InlineData(typeof(WaitHandle), "HandleMembers")]
+    [InlineData(typeof(EventWaitHandle), "HandleMembers")]
+    [InlineData(typeof(Semaphore), "HandleMembers")]
+    [InlineData(typeof(Mutex), "HandleMembers")]
+    public void Each_public_member_is_among_those_calls_or_among_the_limits_in_the_manual(Type type, string calls)
+    {
+        const BindingFlags Own =
+            BindingFlags.Public | BindingFlags.Static | BindingFlags.Instance | BindingFlags.DeclaredOnly;
+        var manual = File.ReadAllText(Path.Combine(Repository.Root, "docs/reference/simulated-threads.md"));
+        var limits = manual.Split("## Limits")[1];
+        using var module = ModuleDefinition.ReadModule(_program);
+        var caller = module.GetType($"RaftKv.Threads.{calls}");
+        var compared = caller.NestedTypes.Append(caller).SelectMany(each => each.Methods)
+            .SelectMany(method => method.Body.Instructions).Select(each => each.Operand).OfType<MethodReference>()
+            .Select(method => NameOf(method.DeclaringType.Name, method.Name));
+
+        var others = type.GetMethods(Own)
+            .Select(method => NameOf(method.GetBaseDefinition().DeclaringType!.Name, method.Name)).Except(compared);
+
+        Assert.All(others, member => Assert.Contains($"`{member}`", limits, StringComparison.Ordinal));
+
+        static string NameOf(string owner, string method) => $"{owner}.{method.Split('_')[^1]}";
+    }
+
+    [ProgramTheory]
+    [InlineData("ParallelDepositsAsync", FaultKinds.None)]
+    [InlineData("ParallelQuery", FaultKinds.None)]
+    [InlineData("MutexInMainAsync", FaultKinds.None)]
+    [InlineData("LockAcrossAwaitAsync", FaultKinds.Threads)]
+    [InlineData("ReadThenWriteLockAsync", FaultKinds.Threads)]
+    [InlineData("DictionaryInterfaceAsync", FaultKinds.Threads)]
+    [InlineData("FactoryAsync", FaultKinds.Threads)]
+    [InlineData("CacheAsync", FaultKinds.Threads)]
+    [InlineData("ChannelAsync", FaultKinds.Threads)]
+    [InlineData("AppendsAsync", FaultKinds.Threads)]
+    public void A_race_fails_a_seed_that_repeats(string bug, FaultKinds faults)
+    {
+        var options = Client($"Bugs {bug}", faults);
+
+        var failure = workers.Run(options, Seeds(50)).FirstOrDefault(result => result.Violation is not null);
+
+        Assert.NotNull(failure);
+        Assert.Contains("exit code 1;", failure.Violation, StringComparison.Ordinal);
+        Assert.Equal(failure.TraceHash, workers.Run(options, failure.Seed).Single().TraceHash);
+    }
+
+    [ProgramTheory]
+    [InlineData("StampsRows", 6)]
+    [InlineData("PollsClock", 2)]
+    [InlineData("ComputesUntilCancelled", 4)]
+    [InlineData("LongLoopTakesFewThreads", 4)]
+    [InlineData("StarvedPoolGrows", 1)]
+    [InlineData("NewThreadHasOwnStatics", 2)]
+    [InlineData("JoinedThreadIsGone", 4)]
+    [InlineData("AbandonedMutexWakes", 4)]
+    [InlineData("ThreadGoesToBackground", 4)]
+    [InlineData("SignalsReleaseWaiters", 8)]
+    [InlineData("WaitsFollowClock", 12)]
+    [InlineData("PortZeroIsFree", 1)]
+    [InlineData("LazyFactoryRunsOnceAsync", 12)]
+    [InlineData("DropsException", 1)]
+    public void A_correct_program_passes(string name, ulong seeds) => Assert.All(
+        workers.Run(Client($"Correct {name}", FaultKinds.Threads | FaultKinds.Clocks), Seeds(seeds)),
+        result => Assert.Null(result.Violation));
+
+    [ProgramTheory]
+    [InlineData("Deadlock", @"thread 1 waits for a lock that thread 2 holds\n.*Hangs.Transfer.*Hangs.cs:line")]
+    [InlineData("GivesUpOnDeadlock", @"waits for a lock that thread \d holds\n.*Hangs.Transfer")]
+    [InlineData("Initializer", "thread 2 waits for the static initializer of .*Settings, which thread 1 runs")]
+    [InlineData("Semaphore", @"thread 1 waits in SemaphoreSlim.Wait\n.*Hangs.Semaphore")]
+    [InlineData("DeadTaskAsync", @"nobody has awaited threw FormatException: .*perhaps.*\n.*DeadTaskAsync")]
+    public void A_hang_names_its_cause_and_no_other(string name, string note)
+    {
+        var violation = workers.Run(Client($"Hangs {name}", FaultKinds.None), 1).Single().Violation;
+
+        Assert.Matches(note, violation);
+        Assert.DoesNotMatch("overload|IOException", violation);
+    }
+
+    [ProgramFact]
+    public void A_hang_with_traffic_may_be_an_overload() => Assert.Matches(
+        "an overload can outlast", workers.Run(Client("Hangs TrafficAsync", FaultKinds.None), 1).Single().Violation);
+
+    private static IEnumerable<ulong> Seeds(ulong count) => Enumerable.Sequence(1UL, count, 1UL);
+
+    private static ProgramOptions Client(string arguments, FaultKinds faults) => new()
+    {
+        Program = _program,
+        Nodes = 1,
+        Client = _program,
+        ClientArguments = arguments,
+        Targets = "client",
+        Faults = faults,
+        Recovery = TimeSpan.FromMinutes(1),
+    };
+}
