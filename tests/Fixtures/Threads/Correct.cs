@@ -25,8 +25,7 @@ internal static class Correct
     {
         var watch = Stopwatch.StartNew();
         while (watch.Elapsed < TimeSpan.FromSeconds(2))
-        {
-        }
+            Thread.SpinWait(10_000);
     }
 
     public static void ComputesUntilCancelled()

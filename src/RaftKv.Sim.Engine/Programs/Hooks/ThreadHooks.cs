@@ -113,5 +113,10 @@ internal static class ThreadHooks
         return 1;
     }
 
+    /// <summary>Returns at once. Nothing can change meanwhile, and a polling loop may call this very often.</summary>
+    public static void ThreadSpins(int iterations)
+    {
+    }
+
     private static bool IsUnstarted(Thread thread) => thread.ThreadState.HasFlag(ThreadState.Unstarted);
 }

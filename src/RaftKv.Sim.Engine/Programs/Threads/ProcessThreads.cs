@@ -1,3 +1,5 @@
+using RaftKv.Sim.World;
+
 namespace RaftKv.Sim.Programs;
 
 /// <summary>The threads of a process, from their start to their end.</summary>
@@ -60,6 +62,8 @@ internal sealed class ProcessThreads(ProgramProcess process)
             return;
         }
 
+        if (process.Host.Processes is [.., var previous, _])
+            previous.Threads.FreeMainThread();
         _main = new Thread(body => ((Action<object?>)body!).Invoke(null));
         _ = NumberOf(_main);
         _main.UnsafeStart(Start(_main, _ =>
@@ -111,6 +115,13 @@ internal sealed class ProcessThreads(ProgramProcess process)
             return;
         _endOfMain = new Waiter(process);
         _endOfMain.Wait(-1);
+    }
+
+    /// <summary>Ends the waiting main thread of an ended process, or each restart would cost a real thread.</summary>
+    private void FreeMainThread()
+    {
+        if (_endOfMain is not null && Find(_main!) is not null)
+            process.Scheduler.Enqueue(new Work(null, _endOfMain, null, 0));
     }
 
     private void End(ProgramThread thread)
