@@ -106,11 +106,9 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
     {
         var notes = NotesOfLateClient(Alone("complains", "1000"));
 
-        Assert.Collection(
-            notes,
-            note => Assert.Matches(
-                "^node1 has logged this 60 times since the repair, .* order 60: the channel is closed$", note),
-            note => Assert.Matches("^an overload can outlast the faults", note));
+        Assert.Matches(
+            "^node1 has logged this 60 times since the repair, .* order 60: the channel is closed$",
+            Assert.Single(notes));
     }
 
     [ProgramFact]
