@@ -1,3 +1,4 @@
+using RaftKv.Scenarios.Documents;
 using RaftKv.Scenarios.Releases;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
@@ -53,6 +54,21 @@ public sealed class ProgramReleaseTests
         var result = (file.Schedule with { Scenario = scenario }).Run();
 
         Assert.Contains(violation, result.Violation, StringComparison.Ordinal);
+        if (Environment.Version == new Version(10, 0, 12))
+            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
+    }
+
+    /// <summary>Today, its parallel loop would take few threads, and pass.</summary>
+    [ProgramFact]
+    public void A_schedule_of_a_release_keeps_its_threads()
+    {
+        var file = ScheduleFile.Read(SavedScheduleTests.PathOf("threads.json", "52048eb"), ClusterScenario.Instance);
+        var program = SampleRunTests.ProgramOf("tests/Fixtures/Threads");
+        var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => program));
+
+        var result = (file.Schedule with { Scenario = scenario }).Run();
+
+        Assert.Equal(file.Violates, result.Property);
         if (Environment.Version == new Version(10, 0, 12))
             Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
     }

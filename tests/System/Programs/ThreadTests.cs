@@ -30,7 +30,7 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
         await process.WaitForExitAsync();
         Assert.Equal(0, process.ExitCode);
 
-        foreach (var simulated in workers.Trace(Client($"{calls} Print", FaultKinds.Threads), seeds: 8))
+        foreach (var simulated in workers.Trace(Client($"{calls} Print", FaultKinds.Threads), seeds: 12))
         {
             Assert.Null(simulated.Violation);
             Assert.Equal(real.TrimEnd(), string.Join('\n', simulated.Lines(TraceKind.Output)));
@@ -103,9 +103,14 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("PortZeroIsFree", 1)]
     [InlineData("LazyFactoryRunsOnceAsync", 12)]
     [InlineData("DropsException", 1)]
-    public void A_correct_program_passes(string name, ulong seeds) => Assert.All(
-        workers.Run(Client($"Correct {name}", FaultKinds.Threads | FaultKinds.Clocks), Seeds(seeds)),
-        result => Assert.Null(result.Violation));
+    public void A_correct_program_passes_with_and_without_switches(string name, int seedsOfEach)
+    {
+        var options = Client($"Correct {name}", FaultKinds.Threads | FaultKinds.Clocks);
+        var seeds = Seeds(100).GroupBy(seed => options.ScheduleOf(seed).Settings.Faults.SwitchesThreads)
+            .SelectMany(alike => alike.Take(seedsOfEach));
+
+        Assert.All(workers.Run(options, seeds), result => Assert.Null(result.Violation));
+    }
 
     [ProgramTheory]
     [InlineData("Deadlock", @"thread 1 waits for a lock that thread 2 holds\n.*Hangs.Transfer.*Hangs.cs:line")]
