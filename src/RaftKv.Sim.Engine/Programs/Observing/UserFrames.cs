@@ -25,7 +25,7 @@ internal static class UserFrames
         if (!IsOfProgram(frame) || frame.GetMethod() is not { } method || IsAddedByRewriter(method.Name))
             return false;
         var assembly = method.Module.Assembly;
-        return assembly == code.Main || File.Exists(Path.Combine(code.Folder, $"{assembly.GetName().Name}.pdb"));
+        return assembly == code.Main || File.Exists(Path.Combine(code.RealFolder, $"{assembly.GetName().Name}.pdb"));
     }
 
     /// <summary>Such as <c>get$Field</c>, but neither <c>$cctor</c> nor the compiler's names in brackets.</summary>
