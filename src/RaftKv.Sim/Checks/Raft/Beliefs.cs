@@ -43,6 +43,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                     node.Sent = (message.Term, message.AppendEntries.Round, raft.Now);
                 break;
             case MessageKind.AppendReply when message.AppendReply is { Round: > 0, IsBlank: false }:
+                node.Promise = message.AppendReply.Promise;
                 if (node.Answered.CompareTo((message.Term, message.AppendReply.Round)) < 0)
                     node.Answered = (message.Term, message.AppendReply.Round);
                 break;

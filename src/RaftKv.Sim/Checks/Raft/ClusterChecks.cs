@@ -105,6 +105,7 @@ internal sealed class ClusterChecks
     {
         var node = _nodes[raft.Id];
         _beliefs.Started(node);
+        LeaderBeliefs.CheckRestart(node, raft);
         DurablePromises.Restarted(node, raft);
         // Observe checks the recovered entries again.
         node.TruncateTo(LogIndex.Max(raft.FirstIndex, new LogIndex(1)).Previous);

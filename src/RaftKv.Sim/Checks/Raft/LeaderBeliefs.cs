@@ -3,12 +3,23 @@ using RaftKv.Diagnostics;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>Checks what keeps a leader in office, and its lease in force. Both rest on a quorum of the voters.</summary>
+/// <summary>Checks what keeps a leader in office, and its lease in force. Both rest on a quorum of voters.</summary>
 internal sealed class LeaderBeliefs(NodeViews nodes)
 {
     /// <summary>When each leader first had its present configuration, by its own clock.</summary>
     private readonly Dictionary<NodeId, (Term Term, LogIndex Index, long At)> _configured = [];
     private NodeView? _leaseholder;
+
+    /// <summary>A server cannot know how long it was down, so it must wait for its whole last promise.</summary>
+    public static void CheckRestart(NodeView node, Raft raft)
+    {
+        var promise = node.Promise;
+        node.Promise = TimeSpan.Zero;
+        if (promise > TimeSpan.Zero && node.BeforeDiskLoss is null
+            && !raft.IgnoresCandidates(raft.Now + promise.Ticks - 1))
+            throw new InvariantViolationException("nobody is elected during a lease",
+                $"{node.Id} would vote sooner after its restart than it has promised its leader");
+    }
 
     /// <summary>Call this after each turn of any node, because a voter can break a lease, too.</summary>
     public void Observe(NodeView node, Raft raft)
@@ -25,7 +36,7 @@ internal sealed class LeaderBeliefs(NodeViews nodes)
     {
         if (leader.Electorates[^1].Electorate.IsQuorum(voter => nodes[voter].WouldVote))
             throw new InvariantViolationException("nobody is elected during a lease",
-                $"{leader.Id}, leader of term {leader.Term}, holds a lease, but a quorum would vote for another server: "
+                $"{leader.Id}, leader of term {leader.Term}, holds a lease, but a quorum would elect another server: "
                 + string.Join(", ", nodes.Where(node => node.WouldVote).Select(node => node.Id)));
     }
 

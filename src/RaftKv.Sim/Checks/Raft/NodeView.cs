@@ -63,6 +63,9 @@ internal sealed class NodeView(NodeId id)
     /// <summary>The start of the wait for the disk that the node reported in its last turn, by its clock.</summary>
     public long WaitsForDiskSince { get; set; }
 
+    /// <summary>The promise for a lease in the last response of this incarnation.</summary>
+    public TimeSpan Promise { get; set; }
+
     /// <summary>The core of this incarnation.</summary>
     public Raft? Core { get; set; }
 
