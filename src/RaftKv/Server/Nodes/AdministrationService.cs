@@ -1,6 +1,5 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Storage;
 using RaftKv.Wire;
@@ -14,11 +13,6 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
 {
     private readonly NewMemberCheck _newMembers = new(node.Links.Channels, self);
     private (string Client, string Request)? _lastBusy;
-
-    public AdministrationService(RaftNode node, NodePlatform platform, RpcIdentity self, RpcOptions options)
-        : this(node, self)
-    {
-    }
 
     public void OnRequest(in Frame request, RpcReply reply)
     {

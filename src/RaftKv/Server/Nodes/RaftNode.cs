@@ -83,7 +83,7 @@ public sealed class RaftNode : IDisposable
         Register(ServiceId.Arrivals, busy);
         var consensus = new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links, BusyLinks = busy };
         Register(ServiceId.Consensus, consensus);
-        Register(ServiceId.Administration, new AdministrationService(this, platform, self, options.Rpc));
+        Register(ServiceId.Administration, new AdministrationService(this, self));
     }
 
     /// <summary>The running groups, in order of their numbers.</summary>

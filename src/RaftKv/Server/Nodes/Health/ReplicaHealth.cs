@@ -36,7 +36,7 @@ internal sealed class ReplicaHealth
         var (read, commit) = (await reading, await committing);
         // A replica that can read has everything that is committed.
         var data = read is null ? null : await _data.RunAsync();
-        // A leader stops talking to a voter that has lost its disk. Then a read that has begun before waits for ever.
+        // A replica without data applies nothing, so a read that has begun under a former leader waits for ever.
         if (read is not null && Replica.Raft.IsBlank && Replica.Raft.Leader == NodeId.None)
             read = NoData;
         return (InGroup(data), InGroup(read), InGroup(commit));
