@@ -42,7 +42,9 @@ internal sealed record AvailabilitySettings
         var seed = choices.Draw(choose) with { Availability = availability };
         if (seed.Class is null)
             return seed;
-        var versionWork = seed.ElectionTimeout * Pick(choose, "long work for a version", 0, 3, 5);
+        // Few seeds have a class and a spare voter, so each of those has long work.
+        int[] timeouts = hasSpareVoter ? [3, 5] : [0, 3, 5];
+        var versionWork = seed.ElectionTimeout * choose.One(timeouts, "long work for a version");
         // A full class refuses commands.
         return seed with { Class = seed.Class with { RoomBytes = 0, VersionWork = versionWork } };
     }
