@@ -57,7 +57,7 @@ internal sealed class MemberState : IDisposable
     private void ArmIfInDoubt()
     {
         var raft = _replica.Raft;
-        if (_isArmed || (raft.Leader != NodeId.None && !raft.IsRemoved))
+        if (_isArmed || (raft.HasLeaderAndData && !raft.IsRemoved))
             return;
         _isArmed = true;
         _timer.FireIn(_electionTimeout);

@@ -69,7 +69,7 @@ internal sealed class MaintenanceService(
             IsLearner = raft.Configuration.Find(raft.Id) is { Role: MemberRole.Learner },
             Errors =
             {
-                raft.Leader == NodeId.None ? [EtcdException.NoLeader().Message] : Array.Empty<string>(),
+                raft.HasLeaderAndData ? Array.Empty<string>() : [EtcdException.NoLeader().Message],
                 AlarmService.Describe(store.StateMachine),
             },
         };

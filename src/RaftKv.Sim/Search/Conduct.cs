@@ -211,6 +211,7 @@ internal sealed class Conduct
     private void CheckOldestSnapshot()
     {
         var sent = _raft.Followers
+            .Where(each => !(each.IsBlank && _raft.Configuration.IsVoter(each.Id)))
             .Where(
                 each => _raft.Role == Role.Leader && each.State == ReplicationState.Snapshot
                     && _raft.Now - each.AnsweredAt < Timeout)

@@ -19,8 +19,13 @@ public sealed partial class Raft
     /// <summary>When requests stop waiting for a hand-over; <see cref="long.MaxValue"/> if they do not wait.</summary>
     internal long HandOverDeadline => AwaitsSuccessor ? _handOver.Until : long.MaxValue;
 
+    /// <summary>
+    /// Whether this server has a leader, as its clients see it. A voter without data gets heartbeats, but no entries.
+    /// </summary>
+    internal bool HasLeaderAndData => Leader != NodeId.None && !IsBlank;
+
     /// <summary>Whether a request can count on a leader, now or after a failover or a hand-over.</summary>
-    internal bool ExpectsLeader => Leader != NodeId.None || AwaitsLeader;
+    internal bool ExpectsLeader => HasLeaderAndData || AwaitsLeader;
 
     /// <summary>A server that has left the voters may never hear the successor.</summary>
     private bool AwaitsSuccessor =>

@@ -16,6 +16,9 @@ public sealed partial class Raft
                 return oldest;
             foreach (var follower in _followers)
             {
+                // A voter without data answers heartbeats, but gets no chunks.
+                if (follower.IsBlank && Configuration.IsVoter(follower.Id))
+                    continue;
                 if (follower.State == ReplicationState.Snapshot
                     && _now - follower.AnsweredAt < _options.ElectionTimeout.Ticks
                     && !(follower.SnapshotProgress.Snapshot.Index >= oldest))

@@ -40,7 +40,7 @@ public sealed partial class Raft
         _now = now;
         _matchOf = voter => MatchIndex(voter).Value;
         _roundOf = voter => voter == Id ? _rounds.Last : Follower(voter)?.Round ?? 0;
-        _answeredAt = voter => Follower(voter)?.AnsweredAt ?? long.MinValue;
+        _answeredAt = voter => Follower(voter) is { IsBlank: false } follower ? follower.AnsweredAt : long.MinValue;
         _followedAt = voter => voter == Id ? _now : Follower(voter)?.Contact.FollowedAt ?? long.MinValue;
         _lease = new Lease(options, Follower);
         // After a restart, assume a leader was heard just now: it may still hold a lease.

@@ -1,5 +1,7 @@
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.Operations.OperatorLab;
@@ -38,6 +40,25 @@ public sealed class JoiningScenarios
         lab.SetRefusals(right, [joiner], refuses: false);
         Serve(right);
         AwaitJoin(lab, joiner, right);
+    });
+
+    [Fact]
+    public void A_voter_without_data_sends_a_reader_elsewhere_at_once() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.Sleep(3);
+        var wiped = nodes.First(node => node.Server!.Replica.Raft.Role != Role.Leader);
+        wiped.Stop();
+        wiped.Directory = "empty";
+        wiped.Serve(joins: true, others: nodes);
+        lab.Sleep(5);
+        Assert.NotEqual(NodeId.None, wiped.Server!.Replica.Raft.Leader);
+        KvReply? reply = null;
+
+        wiped.Host.Post(async () => reply = await wiped.Server.ExecuteAsync(LabCluster.Command(KvRequest.Get("k"))));
+        lab.World.RunFor(Rig.Moment);
+
+        Assert.Equal(KvStatus.NotLeader, reply?.Status);
     });
 
     [Fact]

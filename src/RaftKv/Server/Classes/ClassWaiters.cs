@@ -48,7 +48,7 @@ internal sealed class ClassWaiters : IDisposable
         // Without a leader, nothing changes here. Another server may know more.
         replica.Notices.Changed += () =>
         {
-            if (replica.Raft.Leader == NodeId.None)
+            if (!replica.Raft.HasLeaderAndData)
                 ReferAll();
         };
     }

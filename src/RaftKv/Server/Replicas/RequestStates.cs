@@ -13,7 +13,7 @@ internal static class RequestStates
     public static RequestState At(IReplica replica)
     {
         var raft = replica.Raft;
-        if (replica.IsStopped || raft.Leader == NodeId.None || !raft.Options.CheckQuorum)
+        if (replica.IsStopped || !raft.HasLeaderAndData || !raft.Options.CheckQuorum)
             return RequestState.Stalled;
         if (raft.Role == Role.Leader)
             return RequestState.Advancing;

@@ -94,7 +94,7 @@ internal sealed class EtcdMembers
         var call = new ServedCall(client, port.Loop, connection, _settings.Window)
         {
             Monitor = port.Monitor,
-            Reading = () => exchange.HadLeader = raft.Leader != NodeId.None,
+            Reading = () => exchange.HadLeader = raft.Leader != NodeId.None && !raft.IsBlank,
             Sending = () =>
             {
                 exchange.Snapshots = (before, port.Snapshots);

@@ -36,8 +36,8 @@ internal sealed class ReplicaHealth
         var (read, commit) = (await reading, await committing);
         // A replica that can read has everything that is committed.
         var data = read is null ? null : await _data.RunAsync();
-        // A replica without data applies nothing, so a read that has begun under a former leader waits for ever.
-        if (read is not null && Replica.Raft.IsBlank && Replica.Raft.Leader == NodeId.None)
+        // A replica without data fails each read, even if it hears a leader.
+        if (read is not null && Replica.Raft.IsBlank)
             read = NoData;
         return (InGroup(data), InGroup(read), InGroup(commit));
     }
