@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Server;

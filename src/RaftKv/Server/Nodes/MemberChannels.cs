@@ -67,8 +67,9 @@ internal sealed class MemberChannels(RaftNode node, GroupId group)
         Member member, ServiceId service, ReadOnlyMemory<byte> request, TimeSpan timeout)
     {
         var route = new Route(service, group);
+        var target = new ChannelTarget(member.Address, NodeId.None, ChannelUse.ShortRequests);
         var result = await CallAsync(
-            TargetOf(member), timeout, channel => channel.CallAsync(route, request, timeout, CancellationToken.None));
+            target, timeout, channel => channel.CallAsync(route, request, timeout, CancellationToken.None));
         return result.Outcome == RpcOutcome.Replied ? result.Body : (ReadOnlyMemory<byte>?)null;
     }
 

@@ -38,7 +38,7 @@ internal sealed class ReplicaHealth
         var data = read is null ? null : await _data.RunAsync();
         // A replica without data fails each read, even if it hears a leader.
         if (read is not null && Replica.Raft.IsBlank)
-            read = NoData;
+            read = Replica.Raft.Leader == NodeId.None ? NoData : "this node has no data";
         return (InGroup(data), InGroup(read), InGroup(commit));
     }
 
