@@ -215,7 +215,7 @@ internal static class SeedKinds
     private static SeedChoices Hours(TimeSpan electionTimeout) => new(electionTimeout)
     {
         Nodes = [3],
-        Duration = [100, 200, 400],
+        Duration = [100, 210, 410],
         ThinkTime = [TimeSpan.FromMinutes(10) / electionTimeout],
         AttemptTimeout = [0.3, 0.8],
         ReadProbeEvery = [0, 2, 6],
