@@ -204,8 +204,6 @@ public sealed class ProgramTest
         foreach (var line in SweepFigures.Restarts(SweepResult.Sum(results.SelectMany(result => result.Restarts))))
             Progress(line);
         var deployments = DeploymentCount.Sum(results.SelectMany(result => result.Deployments));
-        foreach (var line in SweepFigures.Deployments(deployments))
-            Progress(line);
         foreach (var result in results)
         {
             var seed = result.Seed;
@@ -226,6 +224,8 @@ public sealed class ProgramTest
             throw new ProgramTestException(seed, string.Join('\n', lines.OfType<string>()));
         }
 
+        foreach (var line in SweepFigures.Deployments(deployments))
+            Progress(line);
         if (DeploymentCount.ProblemOf(deployments) is { } missed)
             throw new ProgramTestException(null, missed);
         if (unreached is [var name, ..])

@@ -108,8 +108,9 @@ internal static class ThreadHooks
     /// </summary>
     public static int ThreadNative_YieldThread()
     {
+        // Such a thread does not fill the pool, because it may wait for an item in the pool's queue.
         using (HookTable.Leave())
-            ProgramProcess.Current.Compute(TimeSpan.TicksPerMicrosecond);
+            new Waiter(ProgramProcess.Current, WaitReason.Processor).Delay(TimeSpan.TicksPerMicrosecond);
         return 1;
     }
 

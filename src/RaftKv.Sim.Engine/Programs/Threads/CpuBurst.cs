@@ -16,6 +16,9 @@ internal sealed class CpuBurst
     private const long PollBatchTicks = TimeSpan.TicksPerMillisecond;
     private const int BatchesPerRise = 10;
 
+    /// <summary>A computation may check its token in each round. So polls keep their price for a second.</summary>
+    private const int CheapPollBatches = 1000;
+
     private long _readings;
     private long _polls;
 
@@ -35,7 +38,7 @@ internal sealed class CpuBurst
     public void AddPoll()
     {
         if (++_polls % PollsPerBatch == 0)
-            Pay(_polls / PollsPerBatch, PollBatchTicks);
+            Pay(Math.Max(0, (_polls / PollsPerBatch) - CheapPollBatches), PollBatchTicks);
     }
 
     private static void Pay(long batch, long firstPriceTicks)

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Runtime.InteropServices;
 using RaftKv.Sim.World;
 
@@ -68,7 +69,8 @@ internal sealed class Preemption
         if (!IsOneIn(_spacing, HashCode.Combine(_salt, place)) || !MaySwitch)
             return;
         var visit = CollectionsMarshal.GetValueRefOrAddDefault(_visits, place, out _)++;
-        if (IsOneIn((PlacesPerSwitch / _spacing) << Halvings, HashCode.Combine(_salt, place, _turn, visit)))
+        var isDue = IsOneIn((PlacesPerSwitch / _spacing) << Halvings, HashCode.Combine(_salt, place, _turn, visit));
+        if (isDue && !FillsCacheOfFramework())
             Switch();
     }
 
@@ -80,6 +82,14 @@ internal sealed class Preemption
     }
 
     private static bool IsOneIn(int powerOfTwo, int hash) => (hash & (powerOfTwo - 1)) == 0;
+
+    /// <summary>Whether the thread runs code that later seeds skip, such as a JSON converter's constructor.</summary>
+    private static bool FillsCacheOfFramework()
+    {
+        using var outside = HookTable.Leave();
+        return new StackTrace().GetFrames().Any(frame => frame.GetMethod()
+            is { Name: ".cctor" } or { DeclaringType.Name: "DefaultJsonTypeInfoResolver" or "CachingContext" });
+    }
 
     private void Switch()
     {
