@@ -36,6 +36,30 @@ internal static class Correct
         }
     }
 
+    public static void ChecksTokenOften()
+    {
+        using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(1));
+        for (var round = 0; round < 20_000_000; round++)
+            deadline.Token.ThrowIfCancellationRequested();
+    }
+
+    /// <summary>The workers yield until the last has begun, which must not take the pool's starvation time.</summary>
+    public static bool YieldingThreadsLeaveRoom()
+    {
+        const int Workers = 17;
+        var begun = 0;
+        var watch = Stopwatch.StartNew();
+        Task.WaitAll(Enumerable.Range(0, Workers).Select(_ => Task.Run(Work)));
+        return watch.ElapsedMilliseconds < 400;
+
+        void Work()
+        {
+            Interlocked.Increment(ref begun);
+            while (Volatile.Read(ref begun) < Workers)
+                Thread.Yield();
+        }
+    }
+
     public static bool LongLoopTakesFewThreads()
     {
         var threads = new ConcurrentDictionary<Thread, bool>();

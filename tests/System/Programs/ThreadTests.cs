@@ -93,6 +93,8 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("PollsClock", 2)]
     [InlineData("ComputesUntilCancelled", 4)]
     [InlineData("LongLoopTakesFewThreads", 4)]
+    [InlineData("ChecksTokenOften", 1)]
+    [InlineData("YieldingThreadsLeaveRoom", 1)]
     [InlineData("StarvedPoolGrows", 1)]
     [InlineData("NewThreadHasOwnStatics", 2)]
     [InlineData("JoinedThreadIsGone", 4)]
