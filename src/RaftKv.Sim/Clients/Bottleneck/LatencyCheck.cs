@@ -14,6 +14,7 @@ internal sealed class LatencyCheck(BottleneckRig rig)
     private const int ValueBytes = 5000;
     private const int PutsPerRoundTrip = 16;
     private const int RoundTrips = 14;
+    private const int TimeoutsOfRest = 6;
 
     /// <summary>The leader notices the delay, empties the links, measures them, and lets the queue pass.</summary>
     private const int MostRoundTripsOfPut = 6;
@@ -27,6 +28,8 @@ internal sealed class LatencyCheck(BottleneckRig rig)
         var terms = rig.Terms;
         // An entry is always on its way, so the leader never sees the links empty by chance.
         rig.LimitLinks(WideBytesPerSecond, _roundTrip / PutsPerRoundTrip);
+        // The leader's window from the narrow links would need several round trips to grow. It ends after a rest.
+        rig.World.Sleep(TimeoutsOfRest * rig.ElectionTimeout);
         Load(roundTrips: 1);
         rig.Say($"the round trip between the members grows to {Seconds.Duration(_roundTrip)}");
         rig.LimitLinks(WideBytesPerSecond, _roundTrip);
