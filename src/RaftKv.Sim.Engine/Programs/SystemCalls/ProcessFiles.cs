@@ -182,7 +182,9 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             Faults.NextFlushFails = false;
             Tell("fail to flush", file, sectors);
             file.File.FailFlush();
-            _flushesAfterFailure ??= 0;
+            // The file of a health check holds no data, so a server need only report its error.
+            if (!file.File.Name.EndsWith("/probe.tmp", StringComparison.Ordinal))
+                _flushesAfterFailure ??= 0;
             return Fail(SystemError.InputOutput);
         }
 
