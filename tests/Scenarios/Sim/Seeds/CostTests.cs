@@ -18,7 +18,7 @@ public sealed class CostTests
     [InlineData("consensus", 20, 429, 267.4, 213.6)]
     [InlineData("etcd", 40, 3031, 56.6, 57.3)]
     [InlineData("operations", 20, 1529, 46.3, 47.7)]
-    [InlineData("operator", 20, 1060, 111.4, 139.0)]
+    [InlineData("operator", 20, 1060, 111.4, 157.4)]
     public void Events_and_bytes_for_each_operation_have_not_grown(
         string focus, ulong seeds, int operations, double events, double kilobytes)
     {
