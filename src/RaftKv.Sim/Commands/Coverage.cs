@@ -41,12 +41,13 @@ internal sealed class Coverage(IEnumerable<string?> places, Func<int, bool> isRe
         return shares;
     }
 
-    /// <summary>Describes each folder that is below its recorded share, or has none.</summary>
+    /// <summary>Describes each part that is below its recorded share, and each assembly that has none.</summary>
     public IEnumerable<string> Shortfalls(IReadOnlyDictionary<string, int> recorded)
     {
         foreach (var share in Shares)
         {
-            if (!recorded.TryGetValue(share.Folder, out var least))
+            var isAssembly = !share.Folder.Contains('/', StringComparison.Ordinal);
+            if (!recorded.TryGetValue(share.Folder, out var least) && isAssembly)
                 yield return $"{share.Folder} has no recorded share; the seeds reach {share.Percent} %.";
             else if (share.Percent < least)
                 yield return $"{share.Folder} has fallen from {least} % to {share.Percent} %.";

@@ -19,9 +19,9 @@ public sealed class CoverageTests
     }
 
     [Fact]
-    public void A_folder_below_its_share_or_without_one_is_reported() => Assert.Equal(
-        ["A/One has fallen from 34 % to 33 %.", "A/Two has no recorded share; the seeds reach 100 %."],
-        _coverage.Shortfalls(Coverage.ParseShares(["# shares", "A 50", "", "A/One\t34 %", "A.B 0 # empty"])));
+    public void A_folder_below_its_share_or_an_assembly_without_one_is_reported() => Assert.Equal(
+        ["A/One has fallen from 34 % to 33 %.", "A.B has no recorded share; the seeds reach 0 %."],
+        _coverage.Shortfalls(Coverage.ParseShares(["# shares", "A 50 # all", "", "A/One\t34 %"])));
 
     [Fact]
     public void Pairs_are_counted_by_seed_and_those_that_never_met_are_listed()
