@@ -288,8 +288,16 @@ internal sealed class SimCluster
         ServerStarted?.Invoke(host, node.Server, node.Options, platform);
     }
 
-    private void TraceOptions(KvServerOptions options) => _world.Scheduler.Record(
-        _world.Scheduler.Current, TraceKind.Fault, 0, 0, $"has the options {options.Replica}, {options.Rpc}");
+    private void TraceOptions(KvServerOptions options)
+    {
+        // The text of a whole record would depend on the culture.
+        var raft = options.Replica.Raft;
+        _world.Scheduler.Record(
+            _world.Scheduler.Current, TraceKind.Fault, 0, 0,
+            $"has ElectionTimeout {Seconds.Duration(raft.ElectionTimeout)}, PreVote {raft.PreVote}, "
+            + $"CheckQuorum {raft.CheckQuorum}, LeaseReads {raft.LeaseReads}, "
+            + $"MaxRequestsInFlight {options.Rpc.MaxRequestsInFlight}");
+    }
 
     private KvServerOptions OptionsOf(Machine machine)
     {
