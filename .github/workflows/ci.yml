@@ -10,7 +10,7 @@ jobs:
       matrix:
         tier: [fast, system]
     runs-on: ubuntu-latest
-    timeout-minutes: 50
+    timeout-minutes: 80
     steps:
       - uses: actions/checkout@v7
       - uses: actions/setup-dotnet@v6

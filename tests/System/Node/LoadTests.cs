@@ -5,7 +5,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Node;
 
-/// <summary>The loads that are generated from the table of methods. The nightly workflow runs all of them.</summary>
+/// <summary>The loads that are generated from the table of methods. Torture can run all of them.</summary>
 [Collection(nameof(EtcdProcesses))]
 public sealed class LoadTests
 {
