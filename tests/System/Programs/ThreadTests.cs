@@ -114,6 +114,18 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
         Assert.All(workers.Run(options, seeds), result => Assert.Null(result.Violation));
     }
 
+    [ProgramFact]
+    public void A_seed_repeats_although_only_its_first_run_creates_a_converter()
+    {
+        var options = Client("Converters Serializes", FaultKinds.Threads);
+        var seed = Seeds(100).First(each => options.ScheduleOf(each).Settings.Faults.SwitchesThreads);
+
+        var runs = workers.Run(options, seed, seed).ToArray();
+
+        Assert.Null(runs[0].Violation);
+        Assert.Equal(runs[0].TraceHash, runs[1].TraceHash);
+    }
+
     [ProgramTheory]
     [InlineData("Deadlock", @"thread 1 waits for a lock that thread 2 holds\n.*Hangs.Transfer.*Hangs.cs:line")]
     [InlineData("GivesUpOnDeadlock", @"waits for a lock that thread \d holds\n.*Hangs.Transfer")]
