@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -20,7 +19,7 @@ internal sealed class AbsenceFaults(
 
     protected override void Strike()
     {
-        var followers = cluster.Machines.Where(CanBeSpared).ToArray();
+        var followers = cluster.Machines.Where(Overtaking.CanSpare).ToArray();
         if (_isStriking || followers.Length == 0)
             return;
         _isStriking = true;
@@ -33,9 +32,6 @@ internal sealed class AbsenceFaults(
             clients.Compact(Choose);
         Later(configuration.ElectionTimeout / 2, () => Overtake(overtaking, MostSteps));
     }
-
-    private static bool CanBeSpared(Machine machine) => machine.Server?.Replica.Raft is { Role: Role.Follower } raft
-        && raft.Leader != NodeId.None && Overtaking.IsPossible(raft);
 
     private void Overtake(Overtaking overtaking, int steps)
     {

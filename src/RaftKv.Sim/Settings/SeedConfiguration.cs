@@ -52,7 +52,7 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether the seed has <see cref="Sim.Faults.StartFaults"/>.</summary>
     public bool FailsStarts { get; init; }
 
-    /// <summary>Whether a <see cref="Cluster.RecoveryUnderLoad"/> follows the faults.</summary>
+    /// <summary>Whether a <see cref="Sim.Faults.RecoveryUnderLoad"/> follows the faults.</summary>
     public bool RecoversUnderLoad { get; init; }
 
     /// <summary>Whether the run checks what servers believe and keep, and how fast they recover.</summary>

@@ -25,6 +25,10 @@ internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer v
     public static bool IsPossible(Raft raft) =>
         !raft.IsBlank && (raft.Configuration.Voters.Count >= 3 || !raft.Configuration.IsVoter(raft.Id));
 
+    /// <summary>Whether a machine follows a leader that can commit without it.</summary>
+    public static bool CanSpare(Machine machine) => machine.Server?.Replica.Raft is { Role: Role.Follower } raft
+        && raft.Leader != NodeId.None && IsPossible(raft);
+
     /// <summary>Takes the next step. Call it again after a round trip.</summary>
     /// <returns>False if the server needs a snapshot now, or has stopped.</returns>
     public bool Step()

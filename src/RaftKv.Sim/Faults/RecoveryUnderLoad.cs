@@ -1,10 +1,11 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Cluster;
+namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Keeps the log of a repaired cluster growing until each member has caught up and served a read. In an idle cluster,
@@ -17,9 +18,22 @@ internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, Seed
     /// <summary>A follower that gets its entries one by one can receive them this many times as fast.</summary>
     private const int Headroom = 4;
 
+    private const int MostStepsToOvertake = 10;
+
     private static readonly KvCommand _get = new(KvRequest.Get("k0"), default, new RequestId(1), new RequestId(1));
 
     private readonly HashSet<NodeId> _recovered = [];
+
+    /// <summary>Makes a follower need a snapshot. After the faults alone, most get theirs before the load begins.</summary>
+    public void LeaveFollowerBehind()
+    {
+        if (cluster.Machines.FirstOrDefault(Overtaking.CanSpare) is not { } follower)
+            return;
+        var overtaking = new Overtaking(cluster, follower, follower.Server!);
+        for (var step = 0; step < MostStepsToOvertake && overtaking.Step(); step++)
+            world.RunFor(configuration.ElectionTimeout / 8);
+        overtaking.End();
+    }
 
     /// <param name="timeOfEntry">The time to send an entry, flush it and acknowledge it.</param>
     /// <param name="patience">The time in which an idle cluster must converge.</param>
