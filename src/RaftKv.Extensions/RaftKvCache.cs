@@ -155,6 +155,10 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
     /// Revokes the lease of the entry that a write has replaced. If other writes came between the read and the write,
     /// the history has that entry. The write could return it, too, but a session remembers only a few large results.
     /// </summary>
+    /// <remarks>
+    /// Without this, the leases of overlapping writers would pile up. It costs one more read in a busy store. A
+    /// transaction would need no such read, but its size limit is lower than that of a put.
+    /// </remarks>
     private async Task RevokeReplacedAsync(KvKey key, KvResult found, KvResult written)
     {
         var before = KvScan.Of(key) with { Revision = written.Revision - 1 };

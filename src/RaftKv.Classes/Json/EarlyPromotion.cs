@@ -5,7 +5,8 @@ namespace RaftKv.Classes.Json;
 /// </summary>
 /// <remarks>
 /// Almost all of them survive. The collector would let hundreds of megabytes pile up, and then stop all threads to move
-/// them. That stops the heartbeats, too, so each reload of a large class would cause elections.
+/// them. That stops the heartbeats, too, so each reload of a large class would cause elections. The price is that
+/// the application's other objects are promoted sooner meanwhile.
 /// </remarks>
 internal sealed class EarlyPromotion : IDisposable
 {

@@ -4,7 +4,8 @@ namespace RaftKv.KeyValue;
 /// <remarks>
 /// The state cannot keep more than its commands have allocated, but most of that may be garbage. It also cannot grow
 /// without the heap, so the smaller figure counts. Memory that the rest of the program frees meanwhile can hide as much
-/// growth until the next survey.
+/// growth until the next survey. A survey walks the whole state, and may block calls. So a GC of the young generations
+/// comes first: it costs the application a few more collections, but temporary objects then block no call.
 /// </remarks>
 internal sealed class StateGrowth(IProcessHeap? heap)
 {
