@@ -69,7 +69,7 @@ internal sealed class TestChannel(
     }
 
     private static bool WritesKeys(KvRequest request) =>
-        !request.IsReadOnly && (request.CanBePart || request.Operation == KvOperation.CompareAndSwap);
+        !request.IsReadOnly && (request.CanBePart || request.Traits.HasKey);
 
     private static Task<RpcResult> Failed(RpcOutcome outcome, string reason) =>
         Task.FromResult(RpcResult.Failed(outcome, reason));

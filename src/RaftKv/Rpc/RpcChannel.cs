@@ -100,16 +100,13 @@ internal sealed class RpcChannel : IKvChannel
     }
 
     /// <summary>Whether a lease or a session may end while this command waits. A renewal needs a session.</summary>
-    private static bool IsUrgent(KvCommand command) =>
-        command.Operation is KvOperation.KeepLease or KvOperation.KeepAlive or KvOperation.OpenSession;
+    private static bool IsUrgent(KvCommand command) => command.Request.Traits.Lane == OperationLane.Urgent;
 
     private bool CarriesBulk => _current.RequestBytes >= _options.Sizes.BulkRequestBytes;
 
     /// <summary>Whether a request takes or frees a lock, would have to queue, and leaves room for renewals.</summary>
     private bool MayPassQueue(KvRequest request) => _current.HasQueuedRequests && _urgent is not { CarriesBulk: true }
-        && (request.Operation is KvOperation.GrantLease or KvOperation.RevokeLease
-                or KvOperation.Delete or KvOperation.DeleteRange
-            || WriteLanes.Of(request) == WriteLane.Locks);
+        && (request.Traits.Lane == OperationLane.Locks || WriteLanes.Of(request) == WriteLane.Locks);
 
     private static bool IsLongPoll(KvCommand command) =>
         command.Operation is KvOperation.Watch or KvOperation.Query && command.Request.Time > TimeSpan.Zero;

@@ -21,6 +21,9 @@ public sealed record KvTransaction(
     /// <summary>The number of compares and operations in both lists, and in transactions within them.</summary>
     public int Count => Compares.Count + CountOf(Then) + CountOf(Else);
 
+    /// <summary>The newest protocol version that an operation of either list needs.</summary>
+    internal int Since => Math.Max(SinceOf(Then), SinceOf(Else));
+
     /// <summary>Whether an operation reads at a given revision.</summary>
     internal bool ReadsPast =>
         Then.Concat(Else).Any(operation => operation is { Range.Revision: > 0 } or { Transaction.ReadsPast: true });
@@ -97,6 +100,14 @@ public sealed record KvTransaction(
         foreach (var operation in operations)
             count += operation.Transaction?.Count ?? 0;
         return count;
+    }
+
+    private static int SinceOf(IReadOnlyList<KvRequest> operations)
+    {
+        var since = 0;
+        for (var i = 0; i < operations.Count; i++)
+            since = Math.Max(since, operations[i].Since);
+        return since;
     }
 
     private static bool AnyNeedsHistory(IReadOnlyList<KvRequest> operations)

@@ -70,7 +70,7 @@ public sealed class KvServer : IDisposable
         var room = new LogRoom(replica, window);
         Queue = new WriteQueue(node, replica, window, room);
         _proposer = new KvProposer(
-            replica, machine, lag, stamper, room, admission, warnings, Settings, refusals, referral);
+            replica, machine, lag, stamper, room, admission, warnings, Settings, refusals, referral, upgrades);
         _requests = new RequestsInProgress(_proposer.ProposeAsync);
 
         // Maintenance, and the class that builds on it

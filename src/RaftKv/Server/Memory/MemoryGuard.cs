@@ -111,9 +111,9 @@ internal sealed class MemoryGuard(
     }
 
     private bool TakesMemory(KvRequest part) => CostOf(part) > 0
-        && (part.Operation == KvOperation.Append || machine.State.Store.Find(part.Key) is not { } old
+        && (part.Traits.Cost == OperationCost.Growth || machine.State.Store.Find(part.Key) is not { } old
             || CostOf(part) - WriteBytes > old.ContentBytes);
 
-    private bool MayRemoveLongValue(KvRequest part) => part.Operation == KvOperation.DeleteRange
+    private bool MayRemoveLongValue(KvRequest part) => part.Traits is { HasRange: true, Writes: true }
         || (!part.IsReadOnly && machine.State.Store.Find(part.Key)?.Length >= _movableFrom);
 }

@@ -41,8 +41,8 @@ internal static class InternalKeys
     {
         { Operation: KvOperation.Transaction, Transaction: { } transaction } => transaction.Compares.Any(AreReachedBy)
             || transaction.Then.Any(AreReachedBy) || transaction.Else.Any(AreReachedBy),
-        { Operation: KvOperation.Scan or KvOperation.Watch, Range: { } range } => Encloses(range),
-        { Operation: KvOperation.DeleteRange, Range: { } range } => Overlaps(range),
+        { Traits: { HasRange: true, Writes: false }, Range: { } range } => Encloses(range),
+        { Traits.HasRange: true, Range: { } range } => Overlaps(range),
         _ => request.Key.IsInternal,
     };
 
@@ -54,7 +54,7 @@ internal static class InternalKeys
     {
         if (request.Transaction is { } transaction)
             return Problem(transaction.Then, store, owner) ?? Problem(transaction.Else, store, owner);
-        if (request.Operation == KvOperation.DeleteRange)
+        if (request.Traits is { HasRange: true, Writes: true })
             return DeletesValidValue(request.Range!, store, owner)
                 ? $@"{Reserved}, and the range contains one; begin the range at the key '\x01'"
                 : null;

@@ -15,13 +15,17 @@ namespace RaftKv.Server;
 /// </remarks>
 internal sealed class KvProposer(
     Replica<KvResult> replica, KvStateMachine machine, ApplyLagMonitor lag, CommandStamper stamper, LogRoom room,
-    WriteAdmission admission, MemoryWarnings warnings, LiveSettings settings, RefusalCounts refusals, Referral referral)
+    WriteAdmission admission, MemoryWarnings warnings, LiveSettings settings, RefusalCounts refusals, Referral referral,
+    UpgradeGates upgrades)
 {
     private readonly BackgroundJob _noSpaceAlarm = new(replica.Background);
 
     /// <summary>Proposes a valid command as the leader.</summary>
     public async ValueTask<KvReply> ProposeAsync(KvCommand command)
     {
+        // This gate stands here because the leader's own commands do not pass the router.
+        if (upgrades.WhyTooNew(command.Request) is { } tooNew)
+            return tooNew;
         if (lag.Refuses(command.Request))
             return refusals.Busy(RefusalCause.ApplyLag, "the leader is still applying earlier writes");
 

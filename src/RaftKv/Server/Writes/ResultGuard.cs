@@ -40,8 +40,7 @@ internal sealed class ResultGuard(KvStateMachine machine, MemoryGuard memory)
     {
         if (request.Transaction is { } transaction)
             return Math.Max(CostOf(transaction.Then, ref lookups), CostOf(transaction.Else, ref lookups));
-        var returnsValue = request.ReturnPrevious || request.Operation
-            is KvOperation.CompareAndSwap or KvOperation.Get or KvOperation.Scan;
+        var returnsValue = request.ReturnPrevious || (request.Traits.ReturnsValues && !request.IsOfClass);
         if (!returnsValue || request.Range is { KeysOnly: true } or { CountOnly: true })
             return 0;
         if ((request.Range is { } range ? range.Single : request.Key) is not { } key)
