@@ -12,9 +12,6 @@ namespace RaftKv.Sim.Cluster;
 /// <summary>One of the clusters of a run. All have the same name, and each restore or recovery makes another.</summary>
 internal sealed class KnownCluster
 {
-    /// <summary>The first version of commands that need etcd's rules.</summary>
-    private const int EtcdCommand = 6;
-
     private readonly string _name;
     private readonly Dictionary<ulong, KnownCluster> _all;
     private ulong _founding;
@@ -135,23 +132,20 @@ internal sealed class KnownCluster
         if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
             && members.HasNotes && AllNodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
             throw Promise.Upgrade.Broken($"{replica} writes notes about the members in entry {entry.Index}");
-        if (entry.Kind != EntryKind.Command || Nodes.Count == 0)
+        if (entry.Kind != EntryKind.Command || Nodes.Count == 0 || !AllNodes.Exists(IsOlder))
             return;
-        var hasOlderReader = recorded < ProtocolVersions.WithSharedRenewals && AllNodes.Exists(node =>
-            node.Protocol < ProtocolVersions.WithSharedRenewals && readers.Members.Any(each => Runs(node, each)));
-        if (hasOlderReader
-            && KvCommand.Decode(entry.Data) is { Parts.HidesOwnWrites: true } or { Request.FurtherLeases: not null })
-            throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} in a form that 0.4.0 cannot read");
-        var version = entry.Data.Span[0];
-        // Since etcd's rules, each version of the protocol has brought one version of commands.
-        var needed = ProtocolVersions.WithEtcdRules + version - EtcdCommand;
-        if (version >= EtcdCommand && needed <= recorded)
+        if (OldestOf(readers) is not { } oldest || !IsOlder(oldest))
             return;
-        if (version >= EtcdCommand
-            ? AllNodes.Exists(node => node.Protocol < needed && readers.Members.Any(each => Runs(node, each)))
-            : !Groups[0].HasHistory && AllNodes.TrueForAll(node => node.Protocol == 1)
-                && KvCommand.Decode(entry.Data).Request.NeedsHistory)
-            throw Promise.Upgrade.Broken($"{replica} writes entry {entry.Index} with command version {version}");
+        var (needed, reason) = ReleasedCommand.OldestReaderOf(entry.Data.Span);
+        if (needed <= Math.Max(oldest.Protocol, recorded))
+            return;
+        // A majority may begin the history without a member that it has never met.
+        if (needed == ProtocolVersions.WithHistory
+            && (Groups[0].HasHistory || AllNodes.Exists(node => node.Protocol >= needed)))
+            return;
+        throw Promise.Upgrade.Broken(
+            $"{replica} writes {KvCommand.Decode(entry.Data).Request} in entry {entry.Index}, but {oldest.Address} has "
+            + $"protocol {oldest.Protocol} and cannot read {reason}; an upgrade gate must wait for protocol {needed}");
     }
 
     /// <summary>Whether a running node votes in the first group.</summary>
@@ -160,5 +154,10 @@ internal sealed class KnownCluster
 
     public override string ToString() => _name;
 
-    private static bool Runs(Machine node, Member member) => ReplicaId.NodeOf(member.Id).Value == node.Id;
+    private static bool IsOlder(Machine node) => node.Protocol < ProtocolVersions.Supported.Newest;
+
+    /// <summary>The machine with the oldest release among those that run a member.</summary>
+    private Machine? OldestOf(Configuration members) => AllNodes
+        .Where(node => members.Members.Any(member => ReplicaId.NodeOf(member.Id).Value == node.Id))
+        .MinBy(node => node.Protocol);
 }
