@@ -6,12 +6,9 @@ namespace RaftKv.Sim.Checks;
 /// <summary>The manual's rules for requests that hold in any state: limits, options, and the shard of a key.</summary>
 internal static class RequestRules
 {
-    public static bool Writes(KvRequest request) => request.Operation switch
-    {
-        KvOperation.Get or KvOperation.Scan or KvOperation.ReadLeases or KvOperation.Watch => false,
-        KvOperation.Transaction => request.Transaction!.Then.Any(Writes) || request.Transaction.Else.Any(Writes),
-        _ => true,
-    };
+    public static bool Writes(KvRequest request) => request.Transaction is { } transaction
+        ? transaction.Then.Any(Writes) || transaction.Else.Any(Writes)
+        : OperationRules.Of(request).Writes;
 
     /// <summary>Whether a key belongs to the cluster itself.</summary>
     public static bool IsInternal(ReadOnlySpan<byte> key) => key.StartsWith("\0raftkv/"u8);
@@ -34,7 +31,7 @@ internal static class RequestRules
             + compares.Sum(compare => compare.Key.Length + (compare.Expected?.Length ?? 0));
         return parts.Length + compares.Length <= limits.MaxTransactionOperations && Depth(request) <= 16
             && bytes <= limits.MaxTransactionBytes && parts.All(part => IsValidPart(part, limits))
-            && parts.All(part => part.Operation is not (KvOperation.CompareAndSwap or >= KvOperation.Compact))
+            && parts.All(part => OperationRules.Of(part).CanBePart)
             && compares.All(compare => compare.Range is { } range ? IsPlain(range) : compare.Key.Length > 0);
     }
 
@@ -48,7 +45,8 @@ internal static class RequestRules
         var keys = new List<KvKey?>();
         foreach (var part in Parts(request))
         {
-            if (part.Lease != 0 || part.Operation is >= KvOperation.Compact and <= KvOperation.ReadLeases)
+            if (part.Lease != 0 || part.Operation is KvOperation.Compact or KvOperation.GrantLease
+                or KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases)
                 return null;
             if (part.Transaction is null)
                 keys.Add(part.Range is null ? part.Key : OnlyKey(part.Range));
@@ -89,8 +87,10 @@ internal static class RequestRules
         KvOperation.ReadLeases => part.Lease >= 0,
         KvOperation.Get or KvOperation.Delete => part.Key.Length > 0 && part.Value.IsEmpty && HasOwnOptions(part),
         KvOperation.CompareAndSwap when IsInternal(part.Key.Span) => HasOwnOptions(part),
-        _ => Fits(part.Key, limits) && part.Value.Length <= limits.MaxValueBytes && part.Lease >= 0
-            && HasOwnOptions(part),
+        KvOperation.Put or KvOperation.Append or KvOperation.CompareAndSwap => Fits(part.Key, limits)
+            && part.Value.Length <= limits.MaxValueBytes && part.Lease >= 0 && HasOwnOptions(part),
+        KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.BeginHistory
+            or KvOperation.ExpireLeases or KvOperation.Alarm or KvOperation.Call or KvOperation.Query => false,
     };
 
     private static bool HasOwnOptions(KvRequest part) => part.Operation == KvOperation.Put
