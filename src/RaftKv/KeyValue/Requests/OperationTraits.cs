@@ -138,7 +138,7 @@ internal enum OperationLane
     /// <summary>They never wait before the log.</summary>
     Direct,
 
-    /// <summary>Like <see cref="Direct"/>. A Clerk also lets them pass its queue, since locks consist of them.</summary>
+    /// <summary>Like <see cref="Direct"/>. They take or free locks, so they also pass a Clerk's queue.</summary>
     Locks,
 
     /// <summary>Like <see cref="Direct"/>. A lease or a session may end while they wait in a Clerk.</summary>
