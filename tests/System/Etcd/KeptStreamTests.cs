@@ -99,8 +99,12 @@ public sealed class KeptStreamTests
         {
             streams.Clear();
             allBegun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            // A stream may become a spare long after its response, but only between two of Kestrel's reads. So all
+            // requests must arrive in one read, or such a stream refills the pool and counts as one more spare.
+            var frames = new List<byte>();
             for (var call = 0; call < Calls; call++)
-                await client.WriteAsync(Request(1 + (2 * requests++)));
+                frames.AddRange(ShortRequest(1 + (2 * requests++)));
+            await client.WriteAsync(frames.ToArray());
             await Eventually.HoldsAsync("all calls have begun", () => streams.Count == Calls);
             allBegun.SetResult();
             for (var call = 0; call < Calls; call++)
@@ -111,6 +115,10 @@ public sealed class KeptStreamTests
     }
 
     private static byte[] Request(int stream) => [.. Begin(stream, "/any"), .. Frame(Data, EndOfStream, stream, [])];
+
+    /// <summary><c>GET http /</c> from HPACK's static table. 150 of these take less than 2 KiB.</summary>
+    private static byte[] ShortRequest(int stream) =>
+        Frame(Headers, EndOfHeaders | EndOfStream, stream, [0x82, 0x86, 0x84]);
 
     private static async Task<byte> PingAsync(Stream client)
     {
