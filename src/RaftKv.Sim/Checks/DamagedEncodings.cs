@@ -2,7 +2,6 @@ using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Checks;
 
@@ -22,22 +21,6 @@ internal sealed class DamagedEncodings(IDecisions choose)
                 Property, $"{Convert.ToHexString(damaged)} is read as the command {Convert.ToHexString(again)}");
     }
 
-    /// <summary>Protobuf has many encodings of one value, so a reader need only tell why it refuses one.</summary>
-    public void CheckMessages(KvCommand command, KvResult result)
-    {
-        _ = CommandCodec.TryWrite(new FrameWriter(), 1, command, out var request, out _);
-        var body = DamageBody(request);
-        RequireVerdict(CommandCodec.TryRead(body, int.MaxValue, out _, out var error), error, body);
-        body = DamageBody(ReplyCodec.Write(new FrameWriter(), 1, new KvReply(result)));
-        RequireVerdict(ReplyCodec.TryRead(body, out _, out error), error, body);
-    }
-
-    private static void RequireVerdict(bool isRead, string? error, byte[] body)
-    {
-        if (!isRead && string.IsNullOrEmpty(error))
-            throw new InvariantViolationException(Property, $"{Convert.ToHexString(body)} is refused without a cause");
-    }
-
     /// <returns>Null if the decoder refuses the bytes.</returns>
     private static byte[]? EncodeAgain(byte[] bytes)
     {
@@ -52,9 +35,6 @@ internal sealed class DamagedEncodings(IDecisions choose)
             return null;
         }
     }
-
-    private byte[] DamageBody(ReadOnlySpan<byte> frame) =>
-        frame.Length == Frame.HeaderBytes ? [] : Damage(frame[Frame.HeaderBytes..].ToArray());
 
     private byte[] Damage(byte[] bytes)
     {

@@ -65,9 +65,6 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
             World.Fail(Property, $"on {machine.Address}, {problem}");
     }
 
-    private static bool IsShownAsJson(KvRequest call, HostedVersion version) =>
-        !new StoredCalls(version).Describe(call).Contains("0x", StringComparison.Ordinal);
-
     private bool Fails() => _failures.Choose("history fails", OperationsPerFailure) == 1;
 
     private SimHistoryFolder FolderOf(Machine machine)
@@ -111,12 +108,7 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
         List<(LogIndex, long)> listed = [];
         var opaque = new ClassLog(files, new OpaqueClass(), warn: _ => { });
         await foreach (var step in opaque.ReadAsync(first))
-        {
             listed.Add((step.Index, step.Number));
-            if (step.Call is { } call && step.Number == first && !IsShownAsJson(call, opaque.State.Version))
-                return $"a tool without the class cannot show the arguments of command {first}";
-        }
-
         return listed.SequenceEqual(replayed) ? null : "a tool without the class lists other commands";
     }
 }

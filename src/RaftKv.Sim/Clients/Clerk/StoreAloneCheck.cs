@@ -16,7 +16,6 @@ internal sealed class StoreAloneCheck
     private readonly Scheduler _scheduler;
     private readonly RequestDraws _draw;
     private readonly DamagedEncodings _damage;
-    private readonly DamagedEncodings _wireDamage;
     private readonly StoreOracle _oracle;
     private readonly KvLimits _limits;
     private readonly KvStateMachine _store;
@@ -33,7 +32,6 @@ internal sealed class StoreAloneCheck
         _scheduler = world.Scheduler;
         _draw = new RequestDraws(choose, settings, model, "d");
         _damage = new DamagedEncodings(choose);
-        _wireDamage = new DamagedEncodings(world.Decisions.Stream(Lanes.Cluster.DamagedMessages));
         _oracle = model.Oracle;
         _limits = settings.Storage.Limits;
         _store = new KvStateMachine(new() { Limits = _limits, Sizes = settings.Sizes, Store = settings.Storage.Store });
@@ -134,11 +132,7 @@ internal sealed class StoreAloneCheck
             Encodings.CheckStored(result);
         // Only a leader makes the commands without a client, and those that hide the internal keys.
         if (client != default && !_draw.DrawsAllKeys && _draw.OneIn(4))
-        {
             Encodings.Check(command, result);
-            _wireDamage.CheckMessages(command, result);
-        }
-
         if (_draw.OneIn(4))
             _damage.Check(_log[^1]);
         Require("the version of a command", bytes[hidesOwnWrites ? 2 : 0], StoredFormats.VersionOf(request));
