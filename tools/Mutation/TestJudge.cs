@@ -8,6 +8,7 @@ internal static class TestJudge
 {
     private const string Tests = "RaftKv.Scenarios";
     private const string TestsOfCore = "RaftKv.Consensus.Tests";
+    private const string TestsOfStore = "RaftKv.KeyValue.Tests";
 
     /// <summary>How long the tests of one mutant take at most if it changes nothing.</summary>
     private static readonly TimeSpan _testTimeMost = TimeSpan.FromSeconds(10);
@@ -70,6 +71,6 @@ internal static class TestJudge
     }
 
     private static UnitTests Load(string[] folders) => new(
-        [Assembly.Load(Tests), Assembly.Load(TestsOfCore)],
+        [Assembly.Load(Tests), Assembly.Load(TestsOfCore), Assembly.Load(TestsOfStore)],
         [.. folders.Select(folder => $"{Tests}.{folder}.")]);
 }

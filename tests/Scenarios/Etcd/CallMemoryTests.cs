@@ -3,6 +3,7 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Scenarios.KeyValue;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Sim.Checks.Etcd;
@@ -28,7 +29,7 @@ public sealed class CallMemoryTests
 
         for (var round = 0; round < 30; round++)
         {
-            await store.ExecuteAsync(LabSession.Puts($"{round}/", 1, 100_000));
+            await store.ExecuteAsync(KvCommands.Puts($"{round}/", 1, 100_000));
             await store.IdleAsync(1);
             Assert.InRange(api.Memory.BytesOf(MemoryUse.Events), 0, 2.5 * api.Memory.ShareOf(MemoryUse.Events));
         }
@@ -108,7 +109,7 @@ public sealed class CallMemoryTests
     private static async Task FillAsync(LabSession store)
     {
         for (var round = 0; round < 100; round++)
-            await store.ExecuteAsync(LabSession.Puts($"{round}/", 1, 100_000));
+            await store.ExecuteAsync(KvCommands.Puts($"{round}/", 1, 100_000));
     }
 
     private static void Run(Func<LabSession, EtcdServices, Task> script) =>

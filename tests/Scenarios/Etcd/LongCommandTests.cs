@@ -121,7 +121,7 @@ public sealed class LongCommandTests
                 reader.Read(changes, long.MaxValue);
             Assert.InRange(changes.Count - before, 0, 3);
             if (snapshotsReplaceTheState && changes.Count > before)
-                KeyValue.SnapshotTests.RestoreParts(_sliced, [KeyValue.KvRig.Write(_whole.Cut())]);
+                KeyValue.KvRig.RestoreParts(_sliced, [KeyValue.KvRig.Write(_whole.Cut())]);
         }
 
         Assert.Equal("0123456", string.Concat(changes.Select(change => change.Key)));

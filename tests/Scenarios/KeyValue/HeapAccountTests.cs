@@ -213,7 +213,7 @@ public sealed class HeapAccountTests
     private static Usage Restore(byte[] snapshot, KvOptions options)
     {
         var store = new KvStateMachine(options);
-        SnapshotTests.RestoreParts(store, [snapshot]);
+        KvRig.RestoreParts(store, [snapshot]);
         var usage = Measure(options.Memory!);
         store.Close();
         return usage;

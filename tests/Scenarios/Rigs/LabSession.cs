@@ -55,10 +55,6 @@ internal sealed class LabSession(LabCluster cluster)
         };
     }
 
-    /// <summary>A transaction that puts so many keys.</summary>
-    public static KvRequest Puts(string prefix, int keys, int valueBytes) => KvRequest.Transact(new(
-        [], [.. Enumerable.Range(0, keys).Select(key => KvRequest.Put($"{prefix}{key}", new byte[valueBytes]))], []));
-
     /// <summary>Executes a request, and retries while the leader is busy.</summary>
     public async Task<KvResult> ExecuteAsync(KvRequest request, ulong firstUnacknowledged = 0)
     {

@@ -71,7 +71,7 @@ public sealed class LeaseSnapshotTests
     private static KvStateMachine Restore(params byte[][] parts)
     {
         var machine = new KvStateMachine(new KvOptions());
-        SnapshotTests.RestoreParts(machine, parts);
+        KvRig.RestoreParts(machine, parts);
         return machine;
     }
 

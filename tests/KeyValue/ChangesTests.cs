@@ -27,7 +27,7 @@ public sealed class ChangesTests
         Assert.Throws<InvalidDataException>(() => Restore(first, second, second));
         Restore(first, second, third);
 
-        static void Restore(params byte[][] parts) => SnapshotTests.RestoreParts(new(new KvOptions()), parts);
+        static void Restore(params byte[][] parts) => KvRig.RestoreParts(new(new KvOptions()), parts);
     }
 
     [Fact]
@@ -40,7 +40,7 @@ public sealed class ChangesTests
         Apply(KvRequest.Put("k", Bytes("2")));
 
         Assert.Throws<InvalidDataException>(
-            () => SnapshotTests.RestoreParts(new(new KvOptions()), [other.Snapshot, _rig.Changes]));
+            () => KvRig.RestoreParts(new(new KvOptions()), [other.Snapshot, _rig.Changes]));
     }
 
     [Fact]
@@ -83,7 +83,7 @@ public sealed class ChangesTests
 
         Assert.True(_rig.Machine.CanCutChanges);
         var restored = new KvStateMachine(new KvOptions());
-        SnapshotTests.RestoreParts(restored, [whole, _rig.Changes]);
+        KvRig.RestoreParts(restored, [whole, _rig.Changes]);
         Assert.Equal(_rig.Machine.StateHash, restored.StateHash);
 
         void Change(string key, int puts)
@@ -109,7 +109,7 @@ public sealed class ChangesTests
         var changes = _rig.Changes;
         Assert.InRange(changes.Length, 1, whole.Length / 8);
         var restored = new KvStateMachine(new KvOptions());
-        SnapshotTests.RestoreParts(restored, [whole, changes]);
+        KvRig.RestoreParts(restored, [whole, changes]);
         Assert.Equal((_rig.Machine.StateHash, _rig.Machine.StateBytes), (restored.StateHash, restored.StateBytes));
     }
 

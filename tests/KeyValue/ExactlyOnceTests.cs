@@ -231,7 +231,7 @@ public sealed class ExactlyOnceTests
 
         // A store that was restored from a snapshot gives the same answers.
         var restored = new KvStateMachine(new KvOptions());
-        SnapshotTests.Restore(restored, rig.Snapshot);
+        KvRig.Restore(restored, rig.Snapshot);
         var rejected = rig.Apply(Swap(Results + 1), restored);
         Assert.Equal(
             "this session's unacknowledged results have 16777216 bytes of values; the limit is 16777216",

@@ -1,8 +1,7 @@
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
-using RaftKv.Sim.World;
 using Xunit;
-using static RaftKv.Scenarios.Rigs.LabSession;
+using static RaftKv.Scenarios.KeyValue.KvCommands;
 
 namespace RaftKv.Scenarios.KeyValue;
 
@@ -53,7 +52,7 @@ public sealed class RestartMemoryTests
         }
 
         var restarted = new KvStateMachine(new());
-        SnapshotTests.RestoreParts(restarted, chain);
+        KvRig.RestoreParts(restarted, chain);
         restarted.State.DropCompacted(long.MaxValue);
 
         Assert.Equal(0, restarted.State.Deleted.Count);
@@ -62,11 +61,7 @@ public sealed class RestartMemoryTests
     private static long PeakOfRestore(long limitBytes, byte[][] chain)
     {
         var account = new MemoryAccount(limitBytes);
-        var values = new ValueMemory(
-            long.MaxValue, () => new SimScratchFile(new SimVolume(), new Decisions(1).Stream(Concern.Disk)))
-        {
-            Account = account,
-        };
+        var values = new ValueMemory(long.MaxValue, () => new ArrayScratchFile()) { Account = account };
         var restore = new KvStateMachine(new() { Memory = account, ValueMemory = values }).BeginRestore();
         var peak = 0L;
         foreach (var file in chain)

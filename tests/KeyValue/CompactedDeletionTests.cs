@@ -21,7 +21,7 @@ public sealed class CompactedDeletionTests
         Run(KvRequest.Compact(revision));
         Run(KvRequest.Put("b", default));
         var restored = new KvStateMachine(options);
-        SnapshotTests.RestoreParts(restored, [rig.Snapshot]);
+        KvRig.RestoreParts(restored, [rig.Snapshot]);
 
         var result = Run(
             KvRequest.Transact(

@@ -5,6 +5,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using Xunit;
 using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.Scenarios.KeyValue.KvRig;
 
 namespace RaftKv.Scenarios.KeyValue;
 
@@ -346,27 +347,5 @@ public sealed class SnapshotTests
         }
 
         return writer.WrittenSpan.ToArray();
-    }
-
-    /// <summary>Restores a whole state and later changes.</summary>
-    internal static void RestoreParts(KvStateMachine machine, IEnumerable<byte[]> parts)
-    {
-        var restore = machine.BeginRestore();
-        foreach (var (i, part) in parts.Index())
-        {
-            if (i > 0)
-                restore.BeginChanges();
-            restore.Read(part);
-        }
-
-        restore.Complete();
-    }
-
-    internal static void Restore(KvStateMachine machine, ReadOnlyMemory<byte> snapshot, int pieceBytes = 7)
-    {
-        var restore = machine.BeginRestore();
-        for (; !snapshot.IsEmpty; snapshot = snapshot[Math.Min(pieceBytes, snapshot.Length)..])
-            restore.Read(snapshot.Span[..Math.Min(pieceBytes, snapshot.Length)]);
-        restore.Complete();
     }
 }

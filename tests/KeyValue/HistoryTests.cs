@@ -43,7 +43,7 @@ public sealed class HistoryTests
 
         parts.Add(store.Rig.Changes);
         var restored = new KvStateMachine(new KvOptions { Store = KvStoreKind.SkipList, Limits = _limits });
-        SnapshotTests.RestoreParts(restored, parts);
+        KvRig.RestoreParts(restored, parts);
 
         Assert.Equal(store.Rig.Machine.StateHash, restored.StateHash);
         Assert.Equal(store.Rig.Machine.StateBytes, restored.StateBytes);
@@ -210,7 +210,7 @@ public sealed class HistoryTests
         public KvStateMachine Restored(KvStoreKind kind)
         {
             var machine = new KvStateMachine(KvRig.OnDisk(new KvOptions { Store = kind, Limits = _limits }));
-            SnapshotTests.Restore(machine, Rig.Snapshot, pieceBytes: 1_000);
+            KvRig.Restore(machine, Rig.Snapshot, pieceBytes: 1_000);
             Assert.Equal(Rig.Machine.StateHash, machine.StateHash);
             return machine;
         }

@@ -1,7 +1,6 @@
 using System.Buffers;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Sim.World;
 
 namespace RaftKv.Scenarios.KeyValue;
 
@@ -18,7 +17,7 @@ internal sealed class KvRig
         Limits = options.Limits;
         Machine = new KvStateMachine(OnDisk(options));
         InMemory = new KvStateMachine(options);
-        Machine.Restored += () => SnapshotTests.RestoreParts(InMemory, [Snapshot]);
+        Machine.Restored += () => RestoreParts(InMemory, [Snapshot]);
         for (var client = 1; client <= clients; client++)
             Apply(KvCommands.Open((ulong)client));
         foreach (var command in commands)
@@ -47,8 +46,7 @@ internal sealed class KvRig
     /// <summary>Leaves room for a few values in memory.</summary>
     public static KvOptions OnDisk(KvOptions options) => options with
     {
-        ValueMemory = new ValueMemory(
-            20, () => new SimScratchFile(new SimVolume(), new Decisions(1).Stream(Concern.Disk)), smallestBytes: 1),
+        ValueMemory = new ValueMemory(20, () => new ArrayScratchFile(), smallestBytes: 1),
     };
 
     public static byte[] Write(ISnapshotCut cut)
@@ -62,6 +60,28 @@ internal sealed class KvRig
 
             return writer.WrittenSpan.ToArray();
         }
+    }
+
+    /// <summary>Restores a whole state and later changes.</summary>
+    public static void RestoreParts(KvStateMachine machine, IEnumerable<byte[]> parts)
+    {
+        var restore = machine.BeginRestore();
+        foreach (var (i, part) in parts.Index())
+        {
+            if (i > 0)
+                restore.BeginChanges();
+            restore.Read(part);
+        }
+
+        restore.Complete();
+    }
+
+    public static void Restore(KvStateMachine machine, ReadOnlyMemory<byte> snapshot, int pieceBytes = 7)
+    {
+        var restore = machine.BeginRestore();
+        for (; !snapshot.IsEmpty; snapshot = snapshot[Math.Min(pieceBytes, snapshot.Length)..])
+            restore.Read(snapshot.Span[..Math.Min(pieceBytes, snapshot.Length)]);
+        restore.Complete();
     }
 
     /// <summary>Encodes a command and applies it. The other replicas must give the same result.</summary>

@@ -60,7 +60,7 @@ public sealed class AlarmTests
         Assert.Equal(KvStatus.Ok, _rig.Apply(applied).Status);
         _rig.Apply(Of(_noSpace.ToRequest(isRaised: false), number: 4));
 
-        SnapshotTests.Restore(_rig.Machine, _rig.Snapshot);
+        KvRig.Restore(_rig.Machine, _rig.Snapshot);
 
         Assert.Equal(KvReason.NoSpace, _rig.Apply(refused).Refusal?.Reason);
         Assert.Equal("1", _rig.Value("a"));
@@ -79,9 +79,9 @@ public sealed class AlarmTests
         var disarmed = _rig.Changes;
 
         var copy = new KvStateMachine(new KvOptions());
-        SnapshotTests.RestoreParts(copy, [before, raised]);
+        KvRig.RestoreParts(copy, [before, raised]);
         Assert.Equal([_noSpace, _corrupt], copy.Alarms.Raised);
-        SnapshotTests.RestoreParts(copy, [before, raised, disarmed]);
+        KvRig.RestoreParts(copy, [before, raised, disarmed]);
         Assert.Empty(copy.Alarms.Raised);
         Assert.Equal(before, _rig.Snapshot);
     }

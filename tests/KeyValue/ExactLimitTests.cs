@@ -1,8 +1,6 @@
 using FsCheck.Xunit;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
-using RaftKv.Sim.Checks.Etcd;
 using Xunit;
 
 namespace RaftKv.Scenarios.KeyValue;
@@ -104,7 +102,7 @@ public sealed class ExactLimitTests
     {
         var store = KvRig.WithHistory();
         var put = KvRequest.Put("1", "v") with { Lease = 1 };
-        store.Execute(KvRequest.GrantLease(Rig.Moment, put.Lease));
+        store.Execute(KvRequest.GrantLease(TimeSpan.FromMilliseconds(100), put.Lease));
         store.Execute(put);
         KvScan[] others = [new() { To = "1" }, new() { From = "1\0" }];
         KvRequest[] uses = [put, Both(KvRequest.Get("k"), put), KvRequest.RenewLease(1), KvRequest.RevokeLease(1)];
@@ -125,7 +123,7 @@ public sealed class ExactLimitTests
         {
             var hash = store.Machine.StateHash;
 
-            store.Apply(LabCluster.Command(new KvAlarm(kind, 1).ToRequest(isRaised: true)));
+            store.Apply(KvCommands.Of(new KvAlarm(kind, 1).ToRequest(isRaised: true), client: 0));
 
             Assert.NotEqual(hash, store.Machine.StateHash);
             Assert.Null(store.Execute(KvRequest.RenewLease(1)).Refusal);
@@ -144,7 +142,9 @@ public sealed class ExactLimitTests
 
         Assert.Null(store.Execute(KvRequest.Transact(new([], [.. reads, deep], []))).Refusal);
 
-        Assert.Equal(store.Machine.StateHash, SnapshotImage.Reopen(store.Machine).StateHash);
+        var restored = new KvStateMachine(new KvOptions());
+        KvRig.RestoreParts(restored, [store.Snapshot]);
+        Assert.Equal(store.Machine.StateHash, restored.StateHash);
     }
 
     private static KvRequest Both(KvRequest first, KvRequest second) =>

@@ -31,6 +31,10 @@ public static class KvCommands
     public static KvCommand Open(ulong client, long timeMs = 0) =>
         Of(KvRequest.OpenSession, client) with { TimeMs = timeMs };
 
+    /// <summary>A transaction that puts so many keys.</summary>
+    public static KvRequest Puts(string prefix, int keys, int valueBytes) => KvRequest.Transact(new(
+        [], [.. Enumerable.Range(0, keys).Select(key => KvRequest.Put($"{prefix}{key}", new byte[valueBytes]))], []));
+
     public static byte[] Bytes(string text) => Encoding.UTF8.GetBytes(text);
 
     public static string? Text(ReadOnlyMemory<byte>? value) =>
