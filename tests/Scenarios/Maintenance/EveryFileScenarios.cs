@@ -85,7 +85,7 @@ public sealed class EveryFileScenarios
         }
 
         lab.PutAll(nodes, Value);
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         Assert.Equal(isOld, nodes[0].Files.DataNames.Length > 1);
         return nodes;
     }
@@ -151,7 +151,7 @@ public sealed class EveryFileScenarios
     /// <summary>The harmed member has all keys itself, and counts for the majority.</summary>
     private static void RequireAllWrites(OperatorLab lab, Machine[] nodes)
     {
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         var store = nodes[0].Server!.StateMachine;
         for (var key = 0; key < Keys; key++)
             Assert.Equal(Value.Length, store.Read($"key{key}")?.Length);

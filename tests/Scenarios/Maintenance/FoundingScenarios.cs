@@ -19,7 +19,7 @@ public sealed class FoundingScenarios
         nodes[2].OpenDelay = TimeSpan.FromSeconds(1);
         nodes[2].Start(0, joins: false, []);
         // It listens when it has read its id.
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         var refusals = new List<IOException>();
 
         foreach (var wiped in nodes[..2])
@@ -52,7 +52,7 @@ public sealed class FoundingScenarios
 
         nodes[0].Start(0, joins: false, [], reason => refusal = reason);
 
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         Assert.Equal((null, null), (refusal, nodes[0].Node));
         nodes[1].Serve();
         lab.Await("the refusal", () => refusal is not null);
@@ -65,7 +65,7 @@ public sealed class FoundingScenarios
         var founders = Found(lab, 2);
         AddThree(lab, founders);
         Stop(founders);
-        lab.Sleep(8);
+        lab.Sleep(8_000);
         var refusals = new List<IOException>();
 
         foreach (var wiped in founders)
@@ -98,7 +98,7 @@ public sealed class FoundingScenarios
         {
             IOException? refusal = null;
             founders[0].Start(0, joins: false, [], reason => refusal = reason);
-            lab.Sleep(5);
+            lab.Sleep(5_000);
             Assert.Contains("the cluster knows that it has run", refusal?.Message);
             Assert.Equal(Term.Zero, founders[0].Server!.Replica.Raft.Term);
         }
@@ -121,13 +121,13 @@ public sealed class FoundingScenarios
         nodes[2].Configure = options =>
             reachable(options with { Server = options.Server with { ListenAddress = $"{nodes[2].Address}:9" } });
         nodes[2].Serve();
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         Assert.Equal(LogIndex.Zero, nodes[2].Server!.Replica.Applied);
         nodes[2].Configure = reachable;
 
         nodes[2].Serve();
 
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         Assert.Equal(Keys, nodes[2].Server!.StateMachine.KeyCount);
     });
 
@@ -145,7 +145,7 @@ public sealed class FoundingScenarios
 
         lab.PutAll(nodes[..2], "value");
         nodes[1].Stop();
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         using var log = new FakeLogger();
         var plan = new MemberPlan(profile, initial, IsNew: true);
 
@@ -213,7 +213,7 @@ public sealed class FoundingScenarios
         Machine[] later = [.. Enumerable.Range(3, 3).Select(lab.NewMachine)];
         foreach (var node in later)
             lab.Add(founders, node, node.Id);
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         return later;
     }
 

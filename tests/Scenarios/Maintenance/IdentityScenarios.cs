@@ -129,14 +129,14 @@ public sealed class IdentityScenarios
 
         blank.OpenDelay = TimeSpan.FromSeconds(1);
         blank.Serve(joins: true);
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         var founding = blank.Server!.Node.Founding;
         var own = Assert.Single(clusters, cluster => cluster[0].Server!.Node.Founding == founding);
         var other = Assert.Single(clusters, cluster => cluster != own);
         for (var start = 0; start < 2; start++)
         {
             lab.PutAll(other, "other");
-            lab.Sleep(5);
+            lab.Sleep(5_000);
             Assert.Equal(own[0].Server!.StateMachine.StateHash, blank.Server!.StateMachine.StateHash);
             Assert.Contains("another cluster", other[0].Server!.Node.Links.RefusalOf(blank.Member.Id));
             blank.Serve();
@@ -156,7 +156,7 @@ public sealed class IdentityScenarios
         Assert.Equal(LogIndex.Zero, raft.Log.LastIndex);
 
         Add(lab, second, blank);
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         Assert.Equal(LogIndex.Zero, raft.Log.LastIndex);
         Assert.Contains("another cluster", second[0].Server!.Node.Links.RefusalOf(blank.Member.Id));
     });
@@ -174,7 +174,7 @@ public sealed class IdentityScenarios
 
         joined.OpenDelay = TimeSpan.FromSeconds(1);
         joined.Serve(others: founders);
-        lab.Sleep(10);
+        lab.Sleep(10_000);
         Assert.Equal(old, joined.Server!.Node.Founding);
         Assert.Null(joined.Shards!.Map);
 
@@ -221,7 +221,7 @@ public sealed class IdentityScenarios
         nodes[0].Directory = "theirs";
         Init(nodes[0], MembersOf([nodes[0]]));
         nodes[0].Serve();
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         var damaged = nodes[4];
         damaged.Stop();
         var segment = damaged.Files.Names.Last(name => name.StartsWith("wal-", StringComparison.Ordinal));
@@ -256,7 +256,7 @@ public sealed class IdentityScenarios
         machine.Serve();
         var raft = machine.Server!.Replica.Raft;
         var (term, last) = (raft.Term, raft.Log.LastIndex);
-        lab.Sleep(10);
+        lab.Sleep(10_000);
         Assert.Equal((NodeId.None, term, last), (raft.Leader, raft.Term, raft.Log.LastIndex));
         Assert.NotEmpty(machine.Server.Node.RefusedServers.Latest);
     }

@@ -59,13 +59,13 @@ public sealed class InternalKeyScenarios
         Stop(nodes);
         Serve(nodes);
         lab.CheckAll(nodes, "kept");
-        lab.Sleep(5);
+        lab.Sleep(5_000);
 
         // The leader has written the users back, so they do not depend on the history.
         lab.Ask(nodes, async clerk => await clerk.ExecuteAsync(KvRequest.Compact(await clerk.PutAsync("last", ""))));
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         Serve(nodes);
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         foreach (var users in nodes.Select(UsersOf))
             Assert.Equal((hadUsers, hadUsers ? 1 : 0), (users.Enabled, users.Users.Count));
     });
@@ -78,7 +78,7 @@ public sealed class InternalKeyScenarios
         Overwrite(nodes);
         // The recovery ends the history.
         lab.Recover(nodes[0], bump: 1000);
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         Assert.False(nodes[0].Server!.Node.Access!.Permits("root", KvRequest.Get("key")));
 
         lab.Ask(nodes, async clerk => await clerk.DeleteAsync(_key));

@@ -30,10 +30,10 @@ public sealed class JoiningScenarios
         lab.SetRefusals(right, [joiner], refuses: true);
 
         joiner.Serve(joins: true, others: right);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         Stop(right);
         joiner.Serve(joins: true, others: right);
-        lab.Sleep(10);
+        lab.Sleep(10_000);
 
         Assert.True(joiner.Server!.Replica.Raft.IsBlank);
         Assert.Contains(lab.Warnings, line => line.Contains($"this node ignores {wrong[0].Address}"));
@@ -46,12 +46,12 @@ public sealed class JoiningScenarios
     public void A_voter_without_data_sends_a_reader_elsewhere_at_once() => Run(lab =>
     {
         var nodes = lab.Found(3);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         var wiped = nodes.First(node => node.Server!.Replica.Raft.Role != Role.Leader);
         wiped.Stop();
         wiped.Directory = "empty";
         wiped.Serve(joins: true, others: nodes);
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         Assert.NotEqual(NodeId.None, wiped.Server!.Replica.Raft.Leader);
         KvReply? reply = null;
 
@@ -71,7 +71,7 @@ public sealed class JoiningScenarios
         right[0].Host.Pause();
 
         joiner.Serve(joins: true, others: right);
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         right[0].Host.Resume();
 
         Announce(lab, right, joiner);
@@ -111,7 +111,7 @@ public sealed class JoiningScenarios
         lab.Save(cluster);
         var joiner = lab.NewMachine(3);
         joiner.Serve(joins: true, others: cluster[0]);
-        lab.Sleep(2);
+        lab.Sleep(2_000);
 
         lab.Restore(cluster);
 

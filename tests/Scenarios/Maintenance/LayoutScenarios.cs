@@ -56,7 +56,7 @@ public sealed class LayoutScenarios
         Assert.Contains("Set Shards", Assert.Throws<ForeignStorageException>(() => joined.Serve()).Message);
         joined.Serve(shards: 5, others: nodes);
         lab.CheckAll(nodes, "kept");
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         Assert.Equal(2, LayoutOf(joined));
     });
 

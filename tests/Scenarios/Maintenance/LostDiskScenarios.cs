@@ -18,7 +18,7 @@ public sealed class LostDiskScenarios
         lab.Await("a message of the leader", () => wiped.Server!.Replica.Raft.Leader != NodeId.None);
         wiped.Post(server => server.Node.Health.CheckAsync());
 
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         wiped.Post(async server => Assert.Contains("new id", (await server.Node.Health.CheckAsync()).ToText()));
     });
 
@@ -32,7 +32,7 @@ public sealed class LostDiskScenarios
         wiped.Directory = "empty";
         wiped.Serve(shards: 2, joins: true, nodes);
 
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         Assert.True(wiped.Post(
             async server => Assert.Contains("new id", (await server.Node.Health.CheckAsync()).ToText())));
     });

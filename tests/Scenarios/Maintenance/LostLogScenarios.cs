@@ -20,9 +20,9 @@ public sealed class LostLogScenarios
     {
         var nodes = lab.Found(members, shards);
         lab.PutAll(nodes, "before");
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         Array.ForEach(nodes, DeleteAll);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
 
         Assert.Throws<ClerkUnavailableException>(() => lab.PutAll(nodes, "after"));
         lab.Save(nodes[..1]);
@@ -42,7 +42,7 @@ public sealed class LostLogScenarios
         lab.PutAll(nodes, "before");
         var first = nodes.Single(Leads);
         DeleteAll(first);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         Assert.False(Leads(first));
         lab.PutAll(nodes, "after");
         lab.Ask([first], async clerk =>
@@ -50,7 +50,7 @@ public sealed class LostLogScenarios
 
         // The third member would win an election if one of the others voted.
         DeleteAll(nodes.Single(Leads));
-        lab.Sleep(6);
+        lab.Sleep(6_000);
         Assert.DoesNotContain(nodes, Leads);
         lab.Save([first]);
 
@@ -64,9 +64,9 @@ public sealed class LostLogScenarios
     {
         var nodes = lab.Found(1);
         lab.PutAll(nodes, "before");
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         DeleteAll(nodes[0]);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         nodes[0].Host.Pause();
         lab.World.After(TimeSpan.FromSeconds(2), nodes[0].Host.Resume);
 
@@ -83,9 +83,9 @@ public sealed class LostLogScenarios
         var value = new string('x', 60_000);
         var nodes = lab.Found(1);
         lab.PutAll(nodes, value);
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         DeleteAll(nodes[0]);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
 
         lab.Save(nodes);
         lab.Save(nodes);
@@ -203,7 +203,7 @@ public sealed class LostLogScenarios
         var nodes = Grow(lab);
         GiveFlags(nodes[2], nodes);
         Serve([nodes[0], nodes[2]]);
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         Zero(nodes[2], _ => ..512);
 
         nodes[2].Serve();

@@ -34,7 +34,7 @@ public sealed class MovedLeaderScenarios
 
         absent.Serve();
         Assert.Equal(former.Address, absent.Server!.Replica.Raft.Configuration.Find(leader.Id)?.Address);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
 
         Assert.Equal(leader.CommitIndex, absent.Server!.Replica.Applied);
     });

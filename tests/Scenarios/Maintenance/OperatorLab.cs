@@ -7,6 +7,7 @@ using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scenarios.Catalogue;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
@@ -17,18 +18,19 @@ using Xunit;
 namespace RaftKv.Scenarios.Operations;
 
 /// <summary>Machines on which an operator founds, backs up, restores and recovers clusters of the same name.</summary>
-internal sealed class OperatorLab
+internal sealed class OperatorLab : Lab
 {
     public const string Cluster = "raftkv";
     public const int Keys = 40;
 
     private readonly string _directory;
-    private int _machines;
+    private readonly List<SimNode> _hosts = [];
     private int _clients;
 
     private OperatorLab(ulong seed, string directory)
+        : base(seed, servers: 0, new NetworkOptions())
     {
-        (World, _directory) = (new SimWorld(seed), directory);
+        _directory = directory;
         World.Log!.Logged += line =>
         {
             if (line.Level >= LogLevel.Warning)
@@ -43,7 +45,8 @@ internal sealed class OperatorLab
 
     public int SnapshotEveryEntries { get; set; } = 20;
 
-    public SimWorld World { get; }
+    /// <summary>The hosts of all machines so far. The lab begins with none.</summary>
+    public override IReadOnlyList<SimNode> Hosts => _hosts;
 
     /// <summary>A directory that all machines can reach.</summary>
     public IDisk Backups => new PlainFiles(_directory, isReadOnly: false);
@@ -56,7 +59,7 @@ internal sealed class OperatorLab
         ScenarioSeeds.ForEach(test, seed =>
         {
             using var directory = new TemporaryDirectory();
-            scenario(new OperatorLab(seed, directory.Path));
+            RunOnce(new OperatorLab(seed, directory.Path), scenario);
         }, seeds);
 
     public static Configuration MembersOf(IEnumerable<Machine> machines) => new(machines.Select(one => one.Member));
@@ -105,7 +108,7 @@ internal sealed class OperatorLab
             machine.Start(0, joins: false, []);
         }
 
-        Sleep(5);
+        Sleep(5_000);
         return machines;
     }
 
@@ -122,7 +125,8 @@ internal sealed class OperatorLab
 
     public Machine NewMachine(int id)
     {
-        var machine = new Machine(World, $"m{++_machines}", id, OptionsOf);
+        var machine = new Machine(World, $"m{_hosts.Count + 1}", id, OptionsOf);
+        _hosts.Add(machine.Host);
         machine.Serving += (node, platform) =>
         {
             if (node.Shards is null)
@@ -157,7 +161,7 @@ internal sealed class OperatorLab
                 await administrator.MoveAsync(shard, moved.Contains(shard) ? [id] : [.. store.Select(one => one.Id)]);
         });
         // The nodes delete the copies that they no longer need.
-        Sleep(5);
+        Sleep(5_000);
         return machine;
     }
 
@@ -244,10 +248,6 @@ internal sealed class OperatorLab
                 World.Network.Link(dialler.Host.Index, receiver.Host.Index).Refuses = refuses;
         }
     }
-
-    public void Sleep(int seconds) => World.Sleep(TimeSpan.FromSeconds(seconds));
-
-    public void Await(string what, Func<bool> condition) => World.Await(what, condition);
 
     private KvServerOptions OptionsOf(Machine machine) => new()
     {

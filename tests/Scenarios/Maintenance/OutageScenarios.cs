@@ -15,9 +15,9 @@ public sealed class OutageScenarios
         lab.PutAll(nodes, "value");
 
         Stop(nodes[1..]);
-        lab.Sleep(60);
+        lab.Sleep(60_000);
         nodes[1].Serve();
-        lab.Sleep(40);
+        lab.Sleep(40_000);
 
         var warnings = lab.Warnings.FindAll(IsOfOutage);
         Assert.Equal(2, warnings.Count);
@@ -32,11 +32,11 @@ public sealed class OutageScenarios
 
         foreach (var node in nodes)
         {
-            lab.Sleep(5);
+            lab.Sleep(5_000);
             node.Serve();
         }
 
-        lab.Sleep(15);
+        lab.Sleep(15_000);
         Assert.DoesNotContain(lab.Warnings, IsOfOutage);
     });
 

@@ -22,7 +22,7 @@ public sealed class RestoreScenarios
         var nodes = lab.Found(3);
         lab.PutAll(nodes, "early");
         lab.Save(nodes);
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         nodes[0].Stop();
         var lost = lab.PutAll(nodes, "lost");
         var token = Lock(lab, nodes);
@@ -32,7 +32,7 @@ public sealed class RestoreScenarios
                 await clerk.WatchAsync(new KvScan { Prefix = "key" }, lost + 1).FirstAsync());
             Assert.Equal(KvReason.Compacted, refused.Refusal?.Reason);
         });
-        lab.Sleep(1);
+        lab.Sleep(1_000);
 
         Stop(nodes);
         if (recovers)
@@ -49,7 +49,7 @@ public sealed class RestoreScenarios
         Machine[] members = recovers ? [nodes[0]] : nodes;
         Serve(members);
         Assert.True(lab.PutAll(members, "last") > Bump);
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         Assert.Single(members.Select(node => node.Server!.StateMachine.StateHash).Distinct());
         Assert.True(nodes[0].Server!.Replica.Raft.Configuration.IsRestored);
     });
@@ -71,11 +71,11 @@ public sealed class RestoreScenarios
                 await Task.Delay(TimeSpan.FromMilliseconds(10), clerk.Time);
             }
         });
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         lab.Save(nodes);
         nodes[0].Stop();
         wanted = 20;
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         Assert.Equal(wanted, ids.Count);
 
         Stop(nodes);
@@ -240,7 +240,7 @@ public sealed class RestoreScenarios
     {
         var nodes = lab.Found(3);
         lab.Ask(nodes, async clerk => await clerk.PutAsync("key", "old"));
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         lab.Recover(nodes[0], Bump);
         nodes[0].Stop();
         var snapshot = nodes[0].Files.Names.Single(name => name.StartsWith("snapshot-", StringComparison.Ordinal));

@@ -63,7 +63,7 @@ public sealed class SalvageScenarios
             for (var key = 0; key < keys; key++)
                 revision = await clerk.PutAsync($"key{key:00}", _padding);
         });
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         return revision;
     }
 

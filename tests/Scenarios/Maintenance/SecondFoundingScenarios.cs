@@ -17,7 +17,7 @@ public sealed class SecondFoundingScenarios
 
         StartEmpty(nodes[..2]);
 
-        lab.Sleep(15);
+        lab.Sleep(15_000);
         Assert.All(nodes[..2], node => Assert.Empty(node.Files.Names));
         Assert.Contains(
             lab.Warnings, line => line.Contains("m3 takes it for a member") && line.Contains("stop the old members"));
@@ -37,7 +37,7 @@ public sealed class SecondFoundingScenarios
 
         StartEmpty(nodes[..2]);
 
-        lab.Sleep(15);
+        lab.Sleep(15_000);
         Assert.All(nodes[..2], node => Assert.Empty(node.Files.Names));
         Assert.Contains(lab.Warnings, line => line.Contains("m3 refuses its questions"));
         nodes[2].Stop();
@@ -72,7 +72,7 @@ public sealed class SecondFoundingScenarios
             lab.Add([first], node, node.Id);
             Change(node, WithLongTimeouts);
             node.Serve();
-            lab.Sleep(2);
+            lab.Sleep(2_000);
         }
 
         lab.Ask([first], async clerk => await clerk.TransferLeadershipAsync(2));
@@ -81,7 +81,7 @@ public sealed class SecondFoundingScenarios
         {
             first.Stop();
             first.Directory = "empty";
-            lab.Sleep(2);
+            lab.Sleep(2_000);
 
             Assert.Contains("the cluster knows that it has run", first.TryServe()?.Message);
         }

@@ -23,7 +23,7 @@ public sealed class SecondLifeScenarios
     {
         var nodes = lab.Found(3, shards);
         lab.PutAll(nodes, "first");
-        lab.Sleep(1);
+        lab.Sleep(1_000);
 
         FoundAgain(lab, nodes, shards);
 
@@ -40,7 +40,7 @@ public sealed class SecondLifeScenarios
         lab.Save(nodes);
         lab.Restore(nodes);
         lab.PutAll(nodes, "first");
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         Stop(nodes);
 
         RestoreAgain(lab, nodes);
@@ -58,9 +58,9 @@ public sealed class SecondLifeScenarios
         lab.Save(nodes);
         lab.Restore(nodes);
         lab.PutAll(nodes, "first");
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         Stop(nodes[..2]);
-        lab.Sleep(3);
+        lab.Sleep(3_000);
 
         RestoreAgain(lab, nodes);
 
@@ -97,7 +97,7 @@ public sealed class SecondLifeScenarios
         Serve(nodes[..2]);
         lab.Ask(nodes[..2], async clerk => await clerk.PutAsync("key", "second"));
         nodes[2].Serve();
-        lab.Sleep(5);
+        lab.Sleep(5_000);
 
         var (late, other) = (nodes[2].Server!, nodes[0].Server!);
         RequireOneLife(nodes);
@@ -125,7 +125,7 @@ public sealed class SecondLifeScenarios
         }
 
         nodes[2].Serve();
-        lab.Sleep(5);
+        lab.Sleep(5_000);
 
         Assert.Equal(
             (0UL, new LogIndex(2)), (nodes[2].Server!.Node.Incarnation, nodes[2].Server!.Replica.Raft.LastIndex));
@@ -139,7 +139,7 @@ public sealed class SecondLifeScenarios
         var first = nodes.Single(node => node.Server!.Replica.Raft.Role == Role.Leader);
         Machine[] others = [.. nodes.Where(node => node != first)];
         Stop(others);
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         Assert.NotEqual(0UL, new IncarnationProposals(first.Server!.Replica.Raft).Find().Incarnation);
         first.Stop();
         Serve(others);
@@ -180,7 +180,7 @@ public sealed class SecondLifeScenarios
         first.Host.DiskFaults.HangsUntilTicks = long.MaxValue / 2;
         Assert.DoesNotContain(IncarnationFile.Name, first.Files.Names);
 
-        lab.Sleep(10);
+        lab.Sleep(10_000);
 
         Assert.NotEqual(Role.Leader, raft.Role);
     });
@@ -228,7 +228,7 @@ public sealed class SecondLifeScenarios
             Upgrade(node);
         }
 
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         RequireOneLife(nodes);
         Assert.All(nodes, node => Assert.Equal(founding, node.Server!.Node.Founding));
         FoundAgain(lab, nodes);
@@ -315,7 +315,7 @@ public sealed class SecondLifeScenarios
         nodes[2].Serve();
         Raft[] rafts = [.. KnownCluster.ServersOf(nodes[2]).Select(server => server.Replica.Raft)];
         var before = rafts.Select(raft => (NodeId.None, raft.Term, raft.LastIndex)).ToArray();
-        lab.Sleep(5);
+        lab.Sleep(5_000);
 
         Assert.Equal(before, rafts.Select(raft => (raft.Leader, raft.Term, raft.LastIndex)));
         Assert.Equal(nodes[0].Server!.Node.Founding, nodes[2].Server!.Node.Founding);

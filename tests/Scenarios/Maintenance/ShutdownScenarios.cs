@@ -12,7 +12,7 @@ public sealed class ShutdownScenarios
         var founders = lab.Found(1, shards: 2);
         var joined = lab.Join(founders, 2, shards: 2);
         founders[0].Host.Pause();
-        lab.Sleep(1);
+        lab.Sleep(1_000);
 
         Assert.True(joined.Post(_ => joined.Node!.StopAsync()));
         lab.World.RunFor(TimeSpan.FromSeconds(1));
@@ -24,7 +24,7 @@ public sealed class ShutdownScenarios
     public void A_node_with_shards_stops_if_it_is_told_twice() => Run(lab =>
     {
         var machine = lab.Found(1, shards: 2)[0];
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         var hasStopped = false;
 
         Assert.True(machine.Post(async _ =>

@@ -19,7 +19,7 @@ public sealed class StrangerScenarios
             stranger.Post(server => server.RaiseAsync(KvAlarmKind.NoSpace, new NodeId(id)));
         Assert.Equal(leader.Server!.Replica.Applied, stranger.Server!.Replica.Applied);
 
-        lab.Sleep(5);
+        lab.Sleep(5_000);
 
         Assert.Empty(leader.Server!.StateMachine.Alarms.Raised);
     });
@@ -47,13 +47,13 @@ public sealed class StrangerScenarios
             node.Serve();
         }
 
-        lab.Sleep(3);
+        lab.Sleep(3_000);
         var leader = nodes.Single(node => node.Server!.Replica.Raft.Role == Role.Leader);
         var stranger = nodes.First(node => node != leader);
         stranger.Directory = "theirs";
         Init(stranger, MembersOf([stranger]));
         stranger.Serve();
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         return (leader, stranger);
     }
 

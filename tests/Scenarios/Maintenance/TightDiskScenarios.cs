@@ -150,7 +150,7 @@ public sealed class TightDiskScenarios
             await administrator.MoveAsync(1, [2]);
         });
 
-        lab.Sleep(5);
+        lab.Sleep(5_000);
         Assert.Same(running, target.Node);
         Assert.Contains(lab.Warnings, line => line.Contains("until its disk has more room", StringComparison.Ordinal));
         LeaveFree(target, 1 << 20);
@@ -178,9 +178,9 @@ public sealed class TightDiskScenarios
     {
         lab.SnapshotEveryEntries = 1_000_000;
         var nodes = lab.Found(members);
-        lab.Sleep(2);
+        lab.Sleep(2_000);
         lab.PutAll(nodes, value);
-        lab.Sleep(1);
+        lab.Sleep(1_000);
         return nodes;
     }
 
@@ -190,7 +190,7 @@ public sealed class TightDiskScenarios
     private static void TakeSnapshot(OperatorLab lab, Machine node)
     {
         node.Host.Post(() => node.Server!.Replica.Snapshots.TakeNow());
-        lab.Sleep(1);
+        lab.Sleep(1_000);
     }
 
     private static void LeaveFree(Machine node, long bytes) =>

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using Xunit;
 using static RaftKv.Scenarios.KeyValue.KvCommands;

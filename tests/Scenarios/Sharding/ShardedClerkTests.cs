@@ -94,8 +94,8 @@ public sealed class ShardedClerkTests
         lab.Sleep(3000);
 
         // The last node still has the map, but no shard has a quorum.
+        lab.Crash(1);
         lab.Crash(2);
-        lab.Crash(3);
         lab.SetReachable(client, true);
 
         lab.Await("the time-out", () => read.IsDone, TimeSpan.FromSeconds(8));

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using RaftKv.Scenarios.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Settings;
 using Xunit;
 

@@ -1,10 +1,10 @@
-using System.Globalization;
 using System.Runtime.CompilerServices;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
@@ -17,10 +17,8 @@ namespace RaftKv.Scenarios.Labs;
 /// <summary>
 /// A lab with key-value servers and Clerks. In every scenario, the history of all Clerks must be linearizable.
 /// </summary>
-internal sealed class KvLab : Lab
+internal sealed class KvLab : GroupLab<KvResult>
 {
-    private const long CheckerSteps = 20_000_000;
-
     /// <summary>
     /// If three of five servers are left and a tenth of all messages is lost, an election can take more than 6 s. The
     /// labs allow 120 s for a whole test.
@@ -34,7 +32,6 @@ internal sealed class KvLab : Lab
     private readonly List<HistoryObserver> _observers = [];
     private int _hosts;
     private int _clients;
-    private int _values;
 
     private KvLab(
         ulong seed, int servers, Func<SeedConfiguration, SeedConfiguration>? configure, NetworkOptions? network,
@@ -70,8 +67,7 @@ internal sealed class KvLab : Lab
         Configuration = configure?.Invoke(configuration) ?? configuration;
         _cluster = new SimCluster(World, Configuration);
         _clock = new HistoryClock(World.Scheduler);
-        foreach (var host in Hosts)
-            host.Start();
+        StartAll();
         for (var spare = 0; spare < spares; spare++)
             _cluster.AddServer();
         Sleep(TimeSpan.Zero);
@@ -85,8 +81,6 @@ internal sealed class KvLab : Lab
     public override IReadOnlyList<SimNode> Hosts => _cluster.Hosts;
 
     public override ClusterChecks Checks => _cluster.Checks;
-
-    public IReadOnlyList<SimStorage> Disks => [.. _cluster.Machines.Select(machine => machine.Disk)];
 
     /// <summary>The number of operations with an unknown outcome.</summary>
     public int UnknownOutcomes => _observers.Sum(observer => observer.UnknownOutcomes);
@@ -112,9 +106,7 @@ internal sealed class KvLab : Lab
         int servers, Action<KvLab> scenario, Func<SeedConfiguration, SeedConfiguration>? configure = null) =>
         RunOnce(new KvLab(1, servers, configure, null), scenario);
 
-    public override Raft? RaftOf(int server) => ServerOf(server)?.Replica.Raft;
-
-    public override LogIndex AppliedBy(int server) => ServerOf(server)?.Replica.Applied ?? LogIndex.Zero;
+    public override Replica<KvResult>? ReplicaOf(int server) => ServerOf(server)?.Replica;
 
     public override ulong StateOf(int server) => ServerOf(server)?.StateMachine.StateHash ?? 0;
 
@@ -140,9 +132,6 @@ internal sealed class KvLab : Lab
         for (var server = 0; server < Servers; server++)
             Network.SetLinks(client.Host.Index, server, servers.IsEmpty || servers.Contains(server));
     }
-
-    /// <summary>Returns a value that was never written.</summary>
-    public string FreshValue() => (++_values).ToString(CultureInfo.InvariantCulture);
 
     /// <summary>Puts, within 30 s.</summary>
     public void Put(KvClient client, string key, string value)
@@ -243,33 +232,15 @@ internal sealed class KvLab : Lab
         var (client, value) = (NewClient(), FreshValue());
         Put(client, "fresh", value);
         Assert.Equal(value, Get(client, "fresh"));
-        Judge();
+        RequireLinearizable(_history.ToHistory());
     }
 
-    private Clerk Open(NodePlatform platform) => new(platform, new ClerkOptions
-    {
-        Endpoints = _cluster.Addresses,
-        ClusterId = SimCluster.ClusterId,
-        AttemptTimeout = ElectionTimeout / 2,
-        OperationTimeout = Timeout.InfiniteTimeSpan,
-        Observer = Observe(),
-    });
+    private Clerk Open(NodePlatform platform) => new(platform, ClerkOptionsOf(_cluster.Addresses, Observe()));
 
     private HistoryObserver Observe()
     {
         var observer = new HistoryObserver(_history, _clock, _revisions, World.Scheduler, ++_clients);
         _observers.Add(observer);
         return observer;
-    }
-
-    private void Judge()
-    {
-        var history = _history.ToHistory();
-        var budget = new Budget { Steps = CheckerSteps };
-        var verdict = Checker.Check(new KvModel(), history, budget).Verdict;
-        if (verdict == Verdict.Illegal)
-            Fail($"linearizability: {HistoryText.Explain(history, CheckerSteps)}");
-        if (verdict != Verdict.Linearizable)
-            Fail($"linearizability: {verdict} after {CheckerSteps} steps");
     }
 }

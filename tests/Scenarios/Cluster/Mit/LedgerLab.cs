@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Platform;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
@@ -16,30 +16,20 @@ namespace RaftKv.Scenarios.Labs;
 /// Unlike in the labs, each leader begins with an entry of its own (paper §8). So tests compare indexes with each
 /// other, not with 1, 2, 3.
 /// </remarks>
-internal sealed class LedgerLab : Lab
+internal sealed class LedgerLab : GroupLab<long>
 {
-    private readonly Member[] _members;
-    private readonly (LedgerServer? Server, int Generation)[] _servers;
-    private readonly RequestCounts[] _requests;
-    private readonly LedgerOptions _options;
-    private readonly Dictionary<int, Exception?> _faults = [];
-    private readonly List<SimStorage> _disks = [];
+    private readonly LabHost<Ledger, long>[] _servers;
+    private readonly List<RequestCounts> _requests = [];
+    private readonly Dictionary<int, Exception> _faults = [];
     private long _lastAmount;
 
     private LedgerLab(ulong seed, int servers, LedgerOptions options)
         : base(seed, servers, new NetworkOptions { Mode = DeliveryMode.Adversarial, Conditions = options.Links })
     {
-        _options = options;
-        _members =
-        [
-            .. Enumerable.Range(1, servers).Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Voter)),
-        ];
-        _servers = new (LedgerServer?, int)[servers];
-        _requests = [.. _members.Select(_ => new RequestCounts())];
         Checks = new ClusterChecks(servers);
-        Hosts = [.. _members.Select(AddHost)];
-        foreach (var host in Hosts)
-            host.Start();
+        _servers = [.. Voters().Select(member => AddServer(member, options))];
+        Hosts = [.. _servers.Select(server => server.Host)];
+        StartAll();
     }
 
     public override IReadOnlyList<SimNode> Hosts { get; }
@@ -48,8 +38,6 @@ internal sealed class LedgerLab : Lab
 
     /// <summary>The applied amounts by index. The checks make sure that all servers have the same.</summary>
     public Dictionary<LogIndex, long> Applied { get; } = [];
-
-    public IReadOnlyList<SimStorage> Disks => _disks;
 
     /// <summary>The number of requests sent by all servers.</summary>
     public int Requests => _requests.Sum(server => server.Total);
@@ -87,7 +75,7 @@ internal sealed class LedgerLab : Lab
         RunOnce(new LedgerLab(seed, servers, options), scenario);
 
     /// <summary>Allows a fault of this server from now on; see <see cref="FaultOf"/>.</summary>
-    public void ExpectFaultOf(int server) => _faults.Add(server, null);
+    public void ExpectFaultOf(int server) => _servers[server].Faulted = fault => _faults[server] = fault;
 
     /// <summary>
     /// The expected fault that has stopped the server or kept it from starting; null if there was none.
@@ -97,29 +85,28 @@ internal sealed class LedgerLab : Lab
     /// <summary>Starts a server again after an expected fault. From now on, faults are not allowed.</summary>
     public void Repair(int server)
     {
+        _servers[server].Faulted = null;
         _faults.Remove(server);
         Restart(server);
     }
 
-    public override Raft? RaftOf(int server) => ServerOf(server)?.Replica.Raft;
+    public override Replica<long>? ReplicaOf(int server) => _servers[server].Replica;
 
-    public override LogIndex AppliedBy(int server) => ServerOf(server)?.Replica.Applied ?? LogIndex.Zero;
+    public override ulong StateOf(int server) => _servers[server].Machine?.Hash ?? 0;
 
-    public override ulong StateOf(int server) => ServerOf(server)?.Ledger.Hash ?? 0;
-
-    public long BalanceOf(int server) => ServerOf(server)!.Ledger.Balance;
+    public long BalanceOf(int server) => _servers[server].Machine!.Balance;
 
     /// <summary>All amounts that a server has applied, in order.</summary>
-    public IReadOnlyList<long> AmountsOf(int server) => ServerOf(server)!.Ledger.Amounts;
+    public IReadOnlyList<long> AmountsOf(int server) => _servers[server].Machine!.Amounts;
 
     /// <summary>Servers that run and have recovered.</summary>
-    public IEnumerable<int> Running() => Enumerable.Range(0, Servers).Where(server => ServerOf(server) is not null);
+    public IEnumerable<int> Running() => Enumerable.Range(0, Servers).Where(server => ReplicaOf(server) is not null);
 
     /// <summary>Gives a command to a server. The result is known at the end of the server's turn.</summary>
     public Proposal Offer(int server, long amount, int bytes = sizeof(long))
     {
         var proposal = new Proposal();
-        if (ServerOf(server) is not { } target)
+        if (ReplicaOf(server) is not { } target)
         {
             proposal.IsDecided = true;
             return proposal;
@@ -128,9 +115,9 @@ internal sealed class LedgerLab : Lab
         var command = new ReadOnlyMemory<byte>(Ledger.Command(amount, bytes));
         Hosts[server].Post(() =>
         {
-            proposal.Outcome = target.Replica.ProposeAsync(command);
+            proposal.Outcome = target.ProposeAsync(command);
             // The proposal has posted the turn, so this runs right after the turn.
-            Hosts[server].Post(() => proposal.Decide(target.Replica.Raft, command));
+            Hosts[server].Post(() => proposal.Decide(target.Raft, command));
         });
         return proposal;
     }
@@ -147,8 +134,8 @@ internal sealed class LedgerLab : Lab
     /// <summary>Stops a server gracefully. Its process still answers waiting callers.</summary>
     public void ShutDown(int server)
     {
-        if (ServerOf(server) is { } running)
-            Hosts[server].Post(running.Replica.Dispose);
+        if (ReplicaOf(server) is { } running)
+            Hosts[server].Post(running.Dispose);
     }
 
     /// <summary>The number of running servers that have applied an index.</summary>
@@ -218,60 +205,34 @@ internal sealed class LedgerLab : Lab
 
     protected override void WriteAndReadBack() => OneOnAll();
 
-    private LedgerServer? ServerOf(int server) =>
-        Hosts[server].IsRunning && _servers[server].Generation == Hosts[server].Generation
-            && _servers[server].Server is { Replica.IsStopped: false } running ? running : null;
-
-    private SimNode AddHost(Member member)
+    private LabHost<Ledger, long> AddServer(Member member, LedgerOptions options)
     {
-        var index = member.Id.Value - 1;
-        var disk = new SimStorage(World.Scheduler, World.Decisions.Stream(Concern.Disk, index));
-        disk.Volume.Faults.MeanLatency = TimeSpan.FromMilliseconds(0.5);
-        _disks.Add(disk);
-        return World.AddNode(member.Address, platform => _ = BootAsync(index, platform), disk);
+        var requests = new RequestCounts();
+        _requests.Add(requests);
+        var server = new LabHost<Ledger, long>(
+            World,
+            OptionsOf(member, options),
+            ledger => new LedgerObserver(Checks, World.Scheduler, ledger, requests, Applied));
+        server.Host.DiskFaults.MeanLatency = TimeSpan.FromMilliseconds(0.5);
+        return server;
     }
 
-    private async Task BootAsync(int index, NodePlatform platform)
+    private KvServerOptions OptionsOf(Member member, LedgerOptions options) => LabCluster.OptionsOf(member) with
     {
-        try
+        Storage = new StorageOptions { SegmentBytes = 4096, SnapshotChunkBytes = 1000 },
+        Replica = new ReplicaOptions
         {
-            LedgerObserver? observer = null;
-            var server = await LedgerServer.StartAsync(
-                Options(index), new StorageOptions { SegmentBytes = 4096, SnapshotChunkBytes = 1000 }, _members,
-                platform,
-                ledger => observer = new(Checks, World.Scheduler, ledger, _requests[index], Applied));
-            if (platform.Loop.IsStopped)
-                return;
-            server.Replica.Failed += failure => Fail(index, platform, failure);
-            observer!.Started(server.Replica.Raft);
-            _servers[index] = (server, Hosts[index].Generation);
-        }
-        catch (Exception failure)
-        {
-            Fail(index, platform, failure);
-        }
-    }
-
-    private void Fail(int server, NodePlatform platform, Exception failure)
-    {
-        if (_faults.ContainsKey(server))
-            _faults[server] = failure;
-        else
-            World.Scheduler.Fail((SimLoop)platform.Loop, failure);
-    }
-
-    private ReplicaOptions Options(int index) => new()
-    {
-        FirstStart = FirstStart.Founds(new Configuration(_members)),
-        Raft = new RaftOptions
-        {
-            Id = _members[index].Id,
-            ElectionTimeout = ElectionTimeout / _options.Haste,
-            HeartbeatInterval = HeartbeatInterval / _options.Haste,
-            MaxAppendBytes = _options.MaxAppendBytes,
+            FirstStart = FirstStart.Founds(new Configuration(Voters())),
+            Raft = new RaftOptions
+            {
+                Id = member.Id,
+                ElectionTimeout = ElectionTimeout / options.Haste,
+                HeartbeatInterval = HeartbeatInterval / options.Haste,
+                MaxAppendBytes = options.MaxAppendBytes,
+            },
+            SnapshotEveryEntries = options.SnapshotEvery > 0 ? options.SnapshotEvery : int.MaxValue,
+            TrailingEntries = options.SnapshotEvery / 2,
         },
-        SnapshotEveryEntries = _options.SnapshotEvery > 0 ? _options.SnapshotEvery : int.MaxValue,
-        TrailingEntries = _options.SnapshotEvery / 2,
     };
 }
 

@@ -1,3 +1,4 @@
+using RaftKv.Scenarios.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;

@@ -1,3 +1,4 @@
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.World;
 using Xunit;
 

@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
+using RaftKv.Scenarios.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Labs;

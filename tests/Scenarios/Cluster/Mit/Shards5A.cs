@@ -21,7 +21,7 @@ public sealed class Shards5A
     {
         lab.PutAll();
         lab.CheckAll();
-        lab.Crash(lab.Random(3) + 1);
+        lab.Crash(lab.Random(3));
         lab.CheckAll();
     });
 

@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;

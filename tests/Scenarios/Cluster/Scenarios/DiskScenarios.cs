@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Scenarios.Catalogue;
 using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;

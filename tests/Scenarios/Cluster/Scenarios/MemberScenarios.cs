@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Ours;

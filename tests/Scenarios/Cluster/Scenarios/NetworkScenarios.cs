@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;

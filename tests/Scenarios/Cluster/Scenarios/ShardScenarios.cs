@@ -21,7 +21,7 @@ public sealed class ShardScenarios
             var isParted = lab.Random(3) == 0;
             lab.Network.Partition([.. Enumerable.Range(0, Nodes).Where(_ => isParted && lab.Random(2) == 0)]);
             if (lab.Random(2) == 0)
-                lab.CrashOrStart(1 + lab.Random(Nodes));
+                lab.CrashOrStart(lab.Random(Nodes));
             var administrator = lab.NewClient();
             ShardLab.Begin(administrator, shards => ChangeAsync(lab, shards));
             lab.Sleep(lab.Random(1500));

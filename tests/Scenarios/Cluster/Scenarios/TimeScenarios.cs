@@ -1,4 +1,5 @@
 using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Ours;

@@ -33,7 +33,7 @@ internal sealed class LockClient(LockTableLab lab, HistoryRecorder<LockInput, Lo
     {
         var leaders = lab.Connected().Where(lab.Leads).ToArray();
         var target = leaders.Length > 0 && lab.Random(2) == 0 ? leaders[0] : lab.Random(lab.Servers);
-        if (lab.ServerOf(target) is not { } server)
+        if (lab.ReplicaOf(target) is not { } server)
         {
             Next();
             return;

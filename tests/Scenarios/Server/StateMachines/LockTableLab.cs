@@ -3,8 +3,6 @@ using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Text;
 using RaftKv.Consensus;
-using RaftKv.Platform;
-using RaftKv.Scenarios.Labs;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
@@ -15,23 +13,17 @@ using Samples;
 namespace RaftKv.Scenarios.StateMachines;
 
 /// <summary>Servers that replicate a <see cref="LockTable"/>, with snapshots every few commands.</summary>
-internal sealed class LockTableLab : Lab
+internal sealed class LockTableLab : GroupLab<LockResult>
 {
-    private readonly Member[] _members;
-    private readonly (Replica<LockResult>? Server, LockTable Table, int Generation)[] _servers;
+    private readonly LabHost<LockTable, LockResult>[] _servers;
 
     private LockTableLab(ulong seed, int servers)
         : base(seed, servers)
     {
-        _members =
-        [
-            .. Enumerable.Range(1, servers).Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Voter)),
-        ];
-        _servers = new (Replica<LockResult>?, LockTable, int)[servers];
         Checks = new ClusterChecks(servers);
-        Hosts = [.. _members.Select(AddHost)];
-        foreach (var host in Hosts)
-            host.Start();
+        _servers = [.. Voters().Select(AddServer)];
+        Hosts = [.. _servers.Select(server => server.Host)];
+        StartAll();
     }
 
     public override IReadOnlyList<SimNode> Hosts { get; }
@@ -41,22 +33,15 @@ internal sealed class LockTableLab : Lab
     public static void Run(int servers, Action<LockTableLab> scenario, [CallerMemberName] string test = "") =>
         Run(test, seed => new LockTableLab(seed, servers), scenario);
 
-    public override Raft? RaftOf(int server) => ServerOf(server)?.Raft;
+    public override Replica<LockResult>? ReplicaOf(int server) => _servers[server].Replica;
 
-    public override LogIndex AppliedBy(int server) => ServerOf(server)?.Applied ?? LogIndex.Zero;
-
-    public override ulong StateOf(int server) => ServerOf(server) is null ? 0 : Hash(_servers[server].Table);
-
-    /// <summary>The running server; null while it is down or recovers.</summary>
-    public Replica<LockResult>? ServerOf(int server) =>
-        Hosts[server].IsRunning && _servers[server].Generation == Hosts[server].Generation
-            && _servers[server].Server is { IsStopped: false } running ? running : null;
+    public override ulong StateOf(int server) => _servers[server].Machine is { } table ? Hash(table) : 0;
 
     /// <summary>Runs an action on the loop of one server, and waits for its end or a time-out.</summary>
     public T? Ask<T>(int server, Func<Replica<LockResult>, Task<T>> ask)
         where T : struct
     {
-        if (ServerOf(server) is not { } target)
+        if (ReplicaOf(server) is not { } target)
             return null;
         Task<T>? answer = null;
         Hosts[server].Post(() => answer = ask(target));
@@ -99,47 +84,18 @@ internal sealed class LockTableLab : Lab
         return XxHash3.HashToUInt64(bytes.WrittenSpan);
     }
 
-    private SimNode AddHost(Member member)
-    {
-        var index = member.Id.Value - 1;
-        var disk = new SimStorage(World.Scheduler, World.Decisions.Stream(Concern.Disk, index));
-        return World.AddNode(member.Address, platform => _ = BootAsync(index, platform), disk);
-    }
+    private LabHost<LockTable, LockResult> AddServer(Member member) =>
+        new(World, OptionsOf(member), table => new ReplicaChecks(Checks, World.Scheduler, () => Hash(table)));
 
-    private async Task BootAsync(int index, NodePlatform platform)
+    private KvServerOptions OptionsOf(Member member) => LabCluster.OptionsOf(member) with
     {
-        try
+        Storage = new() { SegmentBytes = 4096 },
+        Replica = new()
         {
-            var table = new LockTable();
-            var observer = new ReplicaChecks(Checks, World.Scheduler, () => Hash(table));
-            var options = LabCluster.OptionsOf(_members[index]) with
-            {
-                Replica = Options(index),
-                Storage = new() { SegmentBytes = 4096 },
-            };
-            var server = await LabCluster.StartAsync(options, platform, table, observer);
-            if (platform.Loop.IsStopped)
-                return;
-            server.Failed += failure => World.Scheduler.Fail((SimLoop)platform.Loop, failure);
-            observer.Started(server.Raft);
-            _servers[index] = (server, table, Hosts[index].Generation);
-        }
-        catch (Exception failure)
-        {
-            World.Scheduler.Fail((SimLoop)platform.Loop, failure);
-        }
-    }
-
-    private ReplicaOptions Options(int index) => new()
-    {
-        FirstStart = FirstStart.Founds(new Configuration(_members)),
-        Raft = new RaftOptions
-        {
-            Id = _members[index].Id,
-            ElectionTimeout = ElectionTimeout,
-            HeartbeatInterval = HeartbeatInterval,
+            FirstStart = FirstStart.Founds(new Configuration(Voters())),
+            Raft = new() { Id = member.Id, ElectionTimeout = ElectionTimeout, HeartbeatInterval = HeartbeatInterval },
+            SnapshotEveryEntries = 8,
+            TrailingEntries = 2,
         },
-        SnapshotEveryEntries = 8,
-        TrailingEntries = 2,
     };
 }

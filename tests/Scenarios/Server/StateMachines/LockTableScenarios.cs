@@ -1,6 +1,7 @@
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Linearizability;
+using RaftKv.Scenarios.Rigs;
 using Samples;
 using Xunit;
 
@@ -65,14 +66,14 @@ public sealed class LockTableScenarios
             for (var round = 0; round < 6; round++)
             {
                 Strike(lab);
-                lab.Sleep(lab.Choose.Between("struck", TimeSpan.Zero, 2 * Labs.Lab.ElectionTimeout));
+                lab.Sleep(lab.Choose.Between("struck", TimeSpan.Zero, 2 * Lab.ElectionTimeout));
                 Repair(lab);
             }
 
             lab.AwaitOneLeaderOfAll();
             foreach (var client in clients)
                 client.IsStopped = true;
-            lab.Await("the clients' end", () => clients.All(client => client.IsDone), Labs.Lab.ElectionTimeout);
+            lab.Await("the clients' end", () => clients.All(client => client.IsDone), Lab.ElectionTimeout);
             var budget = new Budget { Steps = 20_000_000 };
             Assert.Equal(Verdict.Linearizable, Checker.Check(new LockModel(), history.ToHistory(), budget).Verdict);
             Assert.All(clients, client => Assert.True(client.Answers > 20));
@@ -95,10 +96,10 @@ public sealed class LockTableScenarios
 
             var first = lab.RaftOf(lab.CheckOneLeader())!.FirstIndex;
             lab.Restart(late);
-            lab.Await("recovery", () => lab.RaftOf(late) is not null, Labs.Lab.ElectionTimeout);
+            lab.Await("recovery", () => lab.RaftOf(late) is not null, Lab.ElectionTimeout);
             Assert.True(lab.AppliedBy(late).Next < first, $"{lab.AppliedBy(late)} {first}");
             lab.AwaitOneLeaderOfAll();
-            lab.Await("the snapshot", () => lab.RaftOf(late)!.Snapshot.Index.Next >= first, Labs.Lab.ElectionTimeout);
+            lab.Await("the snapshot", () => lab.RaftOf(late)!.Snapshot.Index.Next >= first, Lab.ElectionTimeout);
             var (outcome, answer) = lab.Ask(late, each => each.QueryAsync("door"u8.ToArray()))!.Value;
             Assert.Equal((ReadStatus.Ready, "c1"), (outcome.Status, answer.Owner));
             Assert.InRange(answer.Counter, least, most);

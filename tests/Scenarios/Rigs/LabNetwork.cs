@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Rigs;
 
 /// <summary>
 /// The network of the MIT labs. A test can disconnect servers, lose and delay messages, and reorder answers.
