@@ -29,21 +29,26 @@ internal static class Load
     }
 
     /// <summary>Warms up for a third of the duration, and then measures.</summary>
-    /// <returns>
-    /// Operations a second, the microseconds of CPU time for each at the servers and in this process, the median and
-    /// the 99th percentile in milliseconds, and the servers' megabytes at the end.
-    /// </returns>
+    /// <returns>See <see cref="Summarize"/>.</returns>
     public static async Task<double[]> MeasureAsync(
         LoopbackCluster servers, Func<int, Task> operate, int callers, TimeSpan duration)
     {
         await RunAsync(operate, callers, duration / 3);
         var (theirs, ours) = (servers.Cpu, Environment.CpuUsage.TotalTime);
         var times = await RunAsync(operate, callers, duration);
-        return
-        [
-            times.Length / duration.TotalSeconds, (servers.Cpu - theirs).TotalMicroseconds / times.Length,
-            (Environment.CpuUsage.TotalTime - ours).TotalMicroseconds / times.Length,
-            times[times.Length / 2], times[times.Length * 99 / 100], servers.Megabytes,
-        ];
+        return Summarize(
+            times, duration, servers.Cpu - theirs, Environment.CpuUsage.TotalTime - ours, servers.Megabytes);
     }
+
+    /// <summary>Makes the numbers of a row from the sorted times of its operations.</summary>
+    /// <returns>
+    /// Operations a second, the microseconds of CPU time for each at the servers and in this process, the median and
+    /// the 99th percentile in milliseconds, and the servers' megabytes at the end.
+    /// </returns>
+    public static double[] Summarize(
+        double[] times, TimeSpan duration, TimeSpan serverCpu, TimeSpan clientCpu, double megabytes) =>
+    [
+        times.Length / duration.TotalSeconds, serverCpu.TotalMicroseconds / times.Length,
+        clientCpu.TotalMicroseconds / times.Length, times[times.Length / 2], times[times.Length * 99 / 100], megabytes,
+    ];
 }

@@ -10,35 +10,69 @@ namespace RaftKv.Bench.Comparison;
 internal static class PeerBench
 {
     private static readonly string[] _systems = ["clerk", "api", "etcd", "redis"];
-    private static readonly string[] _parts = ["leader", "single", "follower", "failover", "kubernetes", "narrow"];
+    private static readonly string[] _parts =
+        ["leader", "single", "follower", "failover", "kubernetes", "narrow", "long"];
     private static readonly string[] _operations = ["put", "get"];
+    private static readonly LongValueRun[] _longValues = [new(16, callers: 16), new(256, callers: 8)];
 
-    /// <summary>Whether a word names a system, a part of the measurement or an operation.</summary>
-    public static bool IsChoice(string word) => _systems.Concat(_parts).Concat(_operations).Contains(word);
+    /// <summary>Whether a word names a system, a part of the measurement, an operation or another program.</summary>
+    public static bool IsChoice(string word) =>
+        _systems.Concat(_parts).Concat(_operations).Contains(word) || IsProgram(word);
 
     /// <param name="program">The published program of a node. Its build decides how fast it is.</param>
     /// <param name="rounds">How often to measure each system.</param>
     /// <param name="choices">What to measure. If it names nothing of a kind, all of that kind are measured.</param>
     public static async Task RunAsync(string program, int rounds, string[] choices)
     {
-        Peer[] peers = [Peer.RaftKv(program), Peer.RaftKvAsEtcd(program), Peer.Etcd(), Peer.Redis()];
-        peers = [.. Chosen(_systems).Select(system => peers[Array.IndexOf(_systems, system)])];
+        string[] others = [.. choices.Where(IsProgram)];
+        Peer[] peers = [.. Chosen(_systems).SelectMany(system => PeersOf(system, program, others))];
         using (var etcd = Process.Start(new ProcessStartInfo("etcd", "--version") { RedirectStandardOutput = true })!)
             Console.WriteLine(await etcd.StandardOutput.ReadLineAsync());
         var results = new List<(string Peer, Row Row)>();
         for (var round = 0; round < rounds; round++)
         {
-            foreach (var peer in peers)
+            await foreach (var (peer, row) in MeasureAsync(peers, Chosen(_parts), Chosen(_operations)))
             {
-                await using var run = new PeerRun(peer);
-                await foreach (var row in run.MeasureAsync(Chosen(_parts), Chosen(_operations)))
-                {
-                    results.Add((peer.Name, row));
-                    Console.Error.WriteLine($"{peer.Name}\t{row.What}\t{string.Join('\t', row.Numbers.Select(Text))}");
-                }
+                results.Add((peer, row));
+                Console.Error.WriteLine($"{peer}\t{row.What}\t{string.Join('\t', row.Numbers.Select(Text))}");
             }
         }
 
+        PrintMedians(results);
+
+        string[] Chosen(string[] all) => all.Intersect(choices).ToArray() is [_, ..] some ? some : all;
+    }
+
+    private static bool IsProgram(string word) => Path.IsPathRooted(word) && File.Exists(word);
+
+    private static IEnumerable<Peer> PeersOf(string system, string program, string[] others)
+    {
+        if (system is "etcd" or "redis")
+            return [system == "etcd" ? Peer.Etcd() : Peer.Redis()];
+        Func<string, Peer> create = system == "api" ? Peer.RaftKvAsEtcd : Peer.RaftKv;
+        var own = create(program);
+        return [own, .. others.Select(other => create(other) with { Name = $"{own.Name}, {other}" })];
+    }
+
+    private static async IAsyncEnumerable<(string Peer, Row Row)> MeasureAsync(
+        Peer[] peers, string[] parts, string[] operations)
+    {
+        foreach (var peer in parts is ["long"] ? [] : peers)
+        {
+            await using var run = new PeerRun(peer);
+            await foreach (var row in run.MeasureAsync(parts, operations))
+                yield return (peer.Name, row);
+        }
+
+        foreach (var run in parts.Contains("long") ? _longValues : [])
+        {
+            foreach (var result in await run.MeasureAsync([.. peers.Where(peer => peer.HasEtcdApi)], operations))
+                yield return result;
+        }
+    }
+
+    private static void PrintMedians(List<(string Peer, Row Row)> results)
+    {
         Console.WriteLine("system\twhat\toperations/s\tserver CPU us\tclient CPU us\tmedian ms\t99 % ms\tmemory MB");
         foreach (var all in results
             .GroupBy(result => (result.Peer, result.Row.What), result => result.Row.Numbers)
@@ -50,8 +84,6 @@ internal static class PeerBench
             var spread = columns is [var times] ? $" ({Text(times[0])} to {Text(times[^1])})" : "";
             Console.WriteLine($"{all.Key.Peer}\t{all.Key.What}\t{medians}{spread}");
         }
-
-        string[] Chosen(string[] all) => all.Intersect(choices).ToArray() is [_, ..] some ? some : all;
     }
 
     private static string Text(double number) =>

@@ -13,6 +13,8 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
     private readonly LoopbackCluster _servers = new(3);
     private IPeerClient? _client;
 
+    public LoopbackCluster Servers => _servers;
+
     private IPeerClient Client => _client!;
 
     /// <param name="parts">What to measure after the start.</param>
@@ -80,7 +82,7 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         _servers.Dispose();
     }
 
-    private async Task<EtcdCallers> StartWithEtcdApiAsync()
+    public async Task<EtcdCallers> StartWithEtcdApiAsync()
     {
         await peer.PrepareAsync(_servers);
         peer.Start(_servers);

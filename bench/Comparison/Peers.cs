@@ -33,6 +33,9 @@ internal sealed record Peer(
     /// <summary>Whether another server takes over when one fails.</summary>
     public bool Replicates { get; init; } = true;
 
+    /// <summary>Whether the clients call the etcd API.</summary>
+    public bool HasEtcdApi { get; init; }
+
     /// <summary>Three nodes of RaftKv, with its own protocol.</summary>
     /// <param name="program">The program of a node.</param>
     public static Peer RaftKv(string program) => new(
@@ -54,13 +57,17 @@ internal sealed record Peer(
         Name = "RaftKv, etcd API",
         Start = servers => servers.Serve(program, hasEtcdApi: true, _timeouts),
         Connect = (members, _) => ConnectToEtcdApi(members),
+        HasEtcdApi = true,
     };
 
     /// <summary>Three members of etcd.</summary>
     public static Peer Etcd() => new(
         "etcd",
         servers => servers.StartEtcd("--heartbeat-interval", $"{Heartbeat}", "--election-timeout", $"{Election}"),
-        (members, _) => ConnectToEtcdApi(members));
+        (members, _) => ConnectToEtcdApi(members))
+    {
+        HasEtcdApi = true,
+    };
 
     /// <summary>One Redis that flushes each write. It does not replicate.</summary>
     public static Peer Redis() => new(
