@@ -91,6 +91,9 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <summary>The revision at which history began; 0: not yet. Keys without revisions were created by then.</summary>
     public long BeganAt { get; set; }
 
+    /// <summary>The log's bytes of the command in progress. They never change, so a value can stay in them.</summary>
+    public ReadOnlyMemory<byte> Command { get; set; }
+
     public bool IsClosed { get; private set; }
 
     public bool HasHistory => BeganAt > 0;
@@ -166,7 +169,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         if (change == KvChange.Extend)
             entry.Append(value);
         else
-            entry.Put(value);
+            entry.Put(value, Command, space);
         if (HasHistory)
         {
             if (entry.Lease != lease)

@@ -178,6 +178,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
                 return false;
             _state.Work.Visit();
             _applying = KvCommandCodec.Decode(command);
+            _state.Command = command;
             if (HasHistory && _applying.Parts.Protocol > _state.Format.Protocol)
                 Upgraded?.Invoke(_applying.Parts.Protocol);
             _unseen = _state.History.End;
@@ -194,6 +195,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         var applied = _applying;
         _applying = null;
         _result = default;
+        _state.Command = default;
         Applied?.Invoke(index, applied, result);
         _state.TidyHistory();
         MeasureHistory();

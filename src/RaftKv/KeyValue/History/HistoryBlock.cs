@@ -98,11 +98,11 @@ internal sealed class HistoryBlock
     }
 
     /// <summary>Returns a record of bytes that <see cref="Peek"/> has returned.</summary>
-    public ReadOnlyMemory<byte> Record(int slot, byte[] bytes) =>
-        bytes.AsMemory(_offsets[slot].._offsets[slot + 1]);
+    public ReadOnlyMemory<byte> Record(int slot, ReadOnlyMemory<byte> bytes) =>
+        bytes[_offsets[slot].._offsets[slot + 1]];
 
     /// <summary>Reads all records. If they are on the disk, they stay there.</summary>
-    public byte[] Peek() => _movable?.Peek() ?? _bytes;
+    public ArraySegment<byte> Peek() => _movable?.Peek() ?? _bytes;
 
     public ref HistoryLinks Links(int slot) => ref _links[slot];
 

@@ -13,6 +13,6 @@ internal readonly record struct StoredRecord(ReadOnlyMemory<byte> Bytes, Movable
     {
         destination.Write(Bytes.Span);
         if (SeparateValue is { } value)
-            destination.Write(value.Peek().AsSpan(0, value.Length));
+            destination.Write(value.Peek().AsSpan());
     }
 }

@@ -80,13 +80,13 @@ internal sealed class KvEntry
     public int Length => _length;
 
     /// <summary>The value, until the entry is written again.</summary>
-    public ReadOnlyMemory<byte> LiveValue => Buffer.AsMemory(0, _length);
+    public ReadOnlyMemory<byte> LiveValue => Bytes;
 
     /// <summary>
     /// The value. The returned memory never changes: a small value is copied, and a large buffer is never overwritten.
     /// </summary>
     public ReadOnlyMemory<byte> Value =>
-        Buffer is { Length: > SmallBytes } large ? large.AsMemory(0, _length) : LiveValue.ToArray();
+        Bytes is { Array.Length: > SmallBytes } large ? large.AsMemory() : LiveValue.ToArray();
 
     /// <summary>A hash of key and value. It does not depend on how the value was written.</summary>
     public ulong Digest => HashMixer.Mix(HashMixer.Mix(XxHash3.HashToUInt64(_key), (ulong)_length), _valueHash);
@@ -112,7 +112,7 @@ internal sealed class KvEntry
     /// The entry for a snapshot. The value is valid until the entry is written again. If it is on the disk, it stays
     /// there.
     /// </summary>
-    public KvItem LiveItem => Metadata with { Value = (Movable?.Peek() ?? Buffer).AsMemory(0, _length) };
+    public KvItem LiveItem => Metadata with { Value = Movable?.Peek() ?? Bytes };
 
     /// <summary>The entry without its value.</summary>
     public KvItem Metadata => new(Key, default)
@@ -125,7 +125,10 @@ internal sealed class KvEntry
 
     private MovableBytes? Movable => _value as MovableBytes;
 
-    private byte[] Buffer => Movable?.Read() ?? (byte[])_value;
+    /// <summary>The array of a value that cannot move.</summary>
+    private byte[] Buffer => (byte[])_value;
+
+    private ArraySegment<byte> Bytes => Movable?.Read() ?? new ArraySegment<byte>(Buffer, 0, _length);
 
     /// <summary>Whether this is the entry of a key.</summary>
     public bool HasKey(KvKey key) => KeyBytes.SequenceEqual(key.Span);
@@ -138,13 +141,17 @@ internal sealed class KvEntry
         (CreateRevision, ModRevision, Version, Lease) =
             (item.CreateRevision, item.ModRevision, item.Version, item.Lease);
 
-    /// <summary>Replaces the value with a copy of <paramref name="value"/>.</summary>
-    public void Put(ReadOnlySpan<byte> value)
+    /// <summary>Replaces the value. It is copied, unless it can stay in its command.</summary>
+    /// <param name="value">The new value.</param>
+    /// <param name="command">The command in the log that may contain the value.</param>
+    /// <param name="space">Where the value may move; <see langword="null"/>: nowhere.</param>
+    public void Put(ReadOnlySpan<byte> value, ReadOnlyMemory<byte> command = default, ScratchSpace? space = null)
     {
         Drop();
-        if (!Fits(Buffer, value.Length))
-            _value = value.IsEmpty ? [] : new byte[RoundedUp(value.Length)];
-        value.CopyTo(Buffer);
+        if (MovableBytes.TryShare(space, command, value) is { } shared)
+            _value = shared;
+        else
+            CopyIn(value);
         _length = value.Length;
         _valueHash = HashOfBlocks(value, from: 0);
     }
@@ -168,7 +175,7 @@ internal sealed class KvEntry
     /// <summary>Lets the value move to the disk, unless it is short.</summary>
     public void LetMove(ScratchSpace? space)
     {
-        if (space is not null && _length >= space.Memory.SmallestBytes)
+        if (space is not null && Movable is null && _length >= space.Memory.SmallestBytes)
             _value = new MovableBytes(space, Buffer, _length);
     }
 
@@ -177,7 +184,7 @@ internal sealed class KvEntry
     public KvEntry Copy(ScratchSpace? space)
     {
         var copy = (KvEntry)MemberwiseClone();
-        copy._value = Buffer is { Length: > SmallBytes } large ? large : LiveValue.ToArray();
+        copy._value = Bytes is { Array: { Length: > SmallBytes } large, Offset: 0 } ? large : LiveValue.ToArray();
         copy.LetMove(space);
         return copy;
     }
@@ -205,6 +212,13 @@ internal sealed class KvEntry
     {
         (_value, _length, _valueHash) = (Array.Empty<byte>(), 0, _emptyHash);
         SetMetadata(default);
+    }
+
+    private void CopyIn(ReadOnlySpan<byte> value)
+    {
+        if (!Fits(Buffer, value.Length))
+            _value = value.IsEmpty ? [] : new byte[RoundedUp(value.Length)];
+        value.CopyTo(Buffer);
     }
 
     /// <summary>Whether the buffer may be overwritten with a value, and is not much too large for it.</summary>

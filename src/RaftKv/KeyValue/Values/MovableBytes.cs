@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
 
 namespace RaftKv.KeyValue;
 
@@ -9,12 +10,18 @@ internal sealed class MovableBytes
     /// <summary>The memory of this object while its bytes are on the disk, less that of an entry's buffer.</summary>
     public const int ObjectBytes = 40;
 
+    /// <summary>A value stays in its command if the command's other bytes are at most this part of it.</summary>
+    private const int OtherPart = 8;
+
     private readonly ScratchSpace _space;
     private readonly int _length;
 
     // Both are null while the bytes are on the disk only.
     private LinkedListNode<MovableBytes>? _node;
     private byte[]? _bytes;
+
+    // Above 0 if the array is a command of the log. Then nobody may write to any part of it.
+    private ushort _start;
     private int? _extent;
     private ulong _checksum;
     private bool _wasRead;
@@ -24,9 +31,15 @@ internal sealed class MovableBytes
     /// <param name="length">The number of bytes.</param>
     /// <param name="evictsOthers">Whether other bytes give way if the memory is full. If not, these do.</param>
     public MovableBytes(ScratchSpace space, byte[] bytes, int length, bool evictsOthers = true)
+        : this(space, bytes, start: 0, length, evictsOthers)
+    {
+    }
+
+    private MovableBytes(ScratchSpace space, byte[] bytes, ushort start, int length, bool evictsOthers)
     {
         _space = space;
         _length = length;
+        _start = start;
         try
         {
             if (evictsOthers || space.Memory.HasSpaceFor(bytes.Length))
@@ -49,19 +62,34 @@ internal sealed class MovableBytes
     /// <summary>Whether a reader must wait for the disk.</summary>
     public bool IsCold => _bytes is null;
 
+    /// <summary>Keeps a value where it is, in a command of the log. The whole array counts as its memory.</summary>
+    /// <returns><see langword="null"/> if the value must be copied: it is short, or only a part of the array.</returns>
+    public static MovableBytes? TryShare(ScratchSpace? space, ReadOnlyMemory<byte> command, ReadOnlySpan<byte> value)
+    {
+        if (space is null || value.Length < space.Memory.SmallestBytes
+            || !MemoryMarshal.TryGetArray(command, out var segment) || segment.Array is not { } array)
+            return null;
+        var otherBytes = array.Length - value.Length;
+        if (otherBytes > Math.Min(value.Length / OtherPart, ushort.MaxValue))
+            return null;
+        return array.AsSpan().Overlaps(value, out var start) && start > 0
+            ? new MovableBytes(space, array, (ushort)start, value.Length, evictsOthers: true)
+            : null;
+    }
+
     /// <summary>Returns the bytes, and keeps them in memory from now on.</summary>
-    public byte[] Read()
+    public ArraySegment<byte> Read()
     {
         _wasRead = true;
-        if (_bytes is { } bytes)
-            return bytes;
-        bytes = ReadFile();
+        if (!IsCold)
+            return Peek();
+        var bytes = ReadFile();
         Enter(bytes);
         return bytes;
     }
 
     /// <summary>Returns the bytes, but leaves them where they are, for a reader that reads everything once.</summary>
-    public byte[] Peek() => _bytes ?? ReadFile();
+    public ArraySegment<byte> Peek() => new(_bytes ?? ReadFile(), _start, _length);
 
     /// <summary>Copies a part of bytes that are on the disk, and leaves them there.</summary>
     public byte[] PeekCold(Range part)
@@ -79,7 +107,7 @@ internal sealed class MovableBytes
     {
         var bytes = Peek();
         Drop();
-        return bytes;
+        return bytes.Offset == 0 ? bytes.Array! : [.. bytes.AsSpan()];
     }
 
     /// <summary>Frees the memory and the extent in the file.</summary>
@@ -125,6 +153,7 @@ internal sealed class MovableBytes
     {
         Uncount();
         _bytes = null;
+        _start = 0;
     }
 
     private void Uncount()
@@ -138,7 +167,7 @@ internal sealed class MovableBytes
     {
         if (_space.IsClosed)
             return;
-        var bytes = buffer.AsSpan(0, _length);
+        var bytes = buffer.AsSpan(_start, _length);
         _checksum = XxHash3.HashToUInt64(bytes);
         _extent = _space.Write(bytes);
     }
