@@ -5,20 +5,56 @@ using System.Runtime.InteropServices;
 namespace RaftKv.Checksums;
 
 /// <summary>CRC-32C (Castagnoli). It uses the processor's instruction if there is one.</summary>
+/// <remarks>
+/// The instruction takes three cycles, but one can begin in each cycle. So long input runs in three lanes at once.
+/// </remarks>
 internal static class Crc32C
 {
+    private const int LaneWords = 128;
+
+    /// <summary>For each value of each byte of a state, what a lane of zeros makes of it.</summary>
+    private static readonly uint[] _afterLane = [.. Enumerable.Range(0, sizeof(uint) * 256).Select(AfterZeros)];
+
     /// <summary>Extends a checksum by more bytes. The checksum of nothing is 0.</summary>
     public static uint Append(uint checksum, ReadOnlySpan<byte> bytes)
     {
         var crc = ~checksum;
-        foreach (var word in MemoryMarshal.Cast<byte, ulong>(bytes))
-        {
-            crc = BitOperations.Crc32C(
-                crc, BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word));
-        }
-
+        var words = MemoryMarshal.Cast<byte, ulong>(bytes);
+        for (; words.Length >= 3 * LaneWords; words = words[(3 * LaneWords)..])
+            crc = AppendLanes(crc, words);
+        foreach (var word in words)
+            crc = Step(crc, word);
         foreach (var last in bytes[(bytes.Length & ~7)..])
             crc = BitOperations.Crc32C(crc, last);
         return ~crc;
+    }
+
+    private static uint AppendLanes(uint first, ReadOnlySpan<ulong> words)
+    {
+        var second = 0u;
+        var third = 0u;
+        for (var i = 0; i < LaneWords; i++)
+        {
+            first = Step(first, words[i]);
+            second = Step(second, words[LaneWords + i]);
+            third = Step(third, words[(2 * LaneWords) + i]);
+        }
+
+        // A CRC is linear: the state after a lane is that after as many zeros, plus the lane's own.
+        return SkipLane(SkipLane(first) ^ second) ^ third;
+    }
+
+    private static uint Step(uint crc, ulong word) =>
+        BitOperations.Crc32C(crc, BitConverter.IsLittleEndian ? word : BinaryPrimitives.ReverseEndianness(word));
+
+    private static uint SkipLane(uint crc) => _afterLane[(byte)crc] ^ _afterLane[256 + (byte)(crc >> 8)]
+        ^ _afterLane[512 + (byte)(crc >> 16)] ^ _afterLane[768 + (crc >> 24)];
+
+    private static uint AfterZeros(int index)
+    {
+        var crc = (uint)(index % 256) << (8 * (index / 256));
+        for (var i = 0; i < LaneWords; i++)
+            crc = Step(crc, 0);
+        return crc;
     }
 }

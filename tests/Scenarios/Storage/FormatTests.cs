@@ -18,6 +18,19 @@ public sealed class FormatTests
     public bool The_checksum_of_two_parts_equals_the_checksum_of_the_whole(byte[] first, byte[] second) =>
         Crc32C.Append(Crc32C.Append(0, first), second) == Crc32C.Append(0, [.. first, .. second]);
 
+    [Fact]
+    public void The_checksum_of_long_input_equals_that_of_its_bytes_one_by_one()
+    {
+        var bytes = new byte[10_000];
+        new Random(1).NextBytes(bytes);
+        var expected = 7u;
+        for (var length = 1; length <= bytes.Length; length++)
+        {
+            expected = Crc32C.Append(expected, bytes.AsSpan(length - 1, 1));
+            Assert.Equal(expected, Crc32C.Append(7, bytes.AsSpan(0, length)));
+        }
+    }
+
     [Property]
     public void Records_survive_encoding(NonEmptyArray<byte[]> data, long first, long term, int vote)
     {
