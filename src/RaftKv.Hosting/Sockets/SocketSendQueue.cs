@@ -1,23 +1,30 @@
 using System.Buffers;
 using System.Numerics;
+using RaftKv.Diagnostics;
 
 namespace RaftKv.Hosting.Sockets;
 
 /// <summary>
 /// The bytes that wait to be sent. One buffer fills while another is being sent, and full buffers queue between them.
-/// All connections share a pool of large buffers of one size. A queue therefore uses hardly more memory than it has
-/// bytes, and none when it is empty.
+/// All connections share a pool of the larger buffers. A queue therefore uses hardly more memory than it has bytes,
+/// and little when it is empty.
 /// </summary>
 internal sealed class SocketSendQueue(int maxBytes)
 {
     private const int ChunkBytes = 256 * 1024;
+
+    /// <summary>Smaller buffers stay with their queue.</summary>
+    private const int LeastPooledBytes = 32 * 1024;
+
+    /// <summary>The pool has as many buffers of each smaller size, which take less than the chunks together.</summary>
+    private const int BytesPerPooledChunk = 2 * ChunkBytes;
 
     /// <summary>The pool keeps at most this part of the heap, which no account of memory counts.</summary>
     private const int PoolPart = 64;
 
     // The runtime's shared pool would keep 8 MiB for each processor, however small the heap is.
     private static readonly ArrayPool<byte> _pool = ArrayPool<byte>.Create(
-        ChunkBytes, (int)Math.Clamp(Nodes.NodeMemory.LimitBytes / PoolPart / ChunkBytes, 4, 256));
+        ChunkBytes, (int)Math.Clamp(Nodes.NodeMemory.LimitBytes / PoolPart / BytesPerPooledChunk, 2, 128));
 
     private readonly Queue<byte[]> _full = [];
     private byte[] _filling = [];
@@ -99,8 +106,11 @@ internal sealed class SocketSendQueue(int maxBytes)
 
     private static void Release(ref byte[] buffer)
     {
-        if (buffer.Length < ChunkBytes)
+        if (buffer.Length < LeastPooledBytes)
             return;
+        // A queue that still used the buffer would send a frame with a wrong checksum.
+        if (Assertions.AreOn)
+            buffer.AsSpan().Fill(0xDD);
         _pool.Return(buffer);
         buffer = [];
     }
@@ -108,8 +118,9 @@ internal sealed class SocketSendQueue(int maxBytes)
     private void Grow(long bytes)
     {
         var length = (int)BitOperations.RoundUpToPowerOf2((uint)Math.Clamp(bytes, 4096, ChunkBytes));
-        var larger = length == ChunkBytes ? _pool.Rent(length) : new byte[length];
+        var larger = length >= LeastPooledBytes ? _pool.Rent(length) : new byte[length];
         _filling.AsSpan(0, _filled).CopyTo(larger);
+        Release(ref _filling);
         _filling = larger;
     }
 }

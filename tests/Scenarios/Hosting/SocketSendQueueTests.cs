@@ -72,6 +72,29 @@ public sealed class SocketSendQueueTests
     }
 
     [Fact]
+    public void Batches_of_changing_sizes_reuse_their_buffers()
+    {
+        const int Rounds = 100;
+        var message = new byte[200_000];
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        for (var i = 0; i < Rounds; i++)
+        {
+            Send(40_000);
+            Send(100_000);
+            Send(200_000);
+        }
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Rounds * 40_000);
+
+        void Send(int bytes)
+        {
+            Assert.True(_queue.TryAdd(message.AsSpan(0, bytes)));
+            while (_queue.TryTake(out var taken))
+                _queue.Sent(taken.Length);
+        }
+    }
+
+    [Fact]
     public void A_closed_send_queue_returns_its_buffers()
     {
         var message = new byte[8_000_000];
