@@ -48,6 +48,9 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>Whether <see cref="MaintainAsync"/> has work to do.</summary>
     public bool NeedsMaintenance => _log.NeedsMaintenance && !_isMaintaining;
 
+    /// <inheritdoc cref="WriteAheadLog.NeedsBlank"/>
+    public bool NeedsBlank => _log.NeedsBlank;
+
     /// <summary>Opens a node's storage, or creates it in an empty directory.</summary>
     /// <param name="disk">The node's directory.</param>
     /// <param name="options">Sizes of files and pieces.</param>
@@ -194,6 +197,9 @@ internal sealed class NodeStorage : IDisposable
             _isMaintaining = false;
         }
     }
+
+    /// <inheritdoc cref="WriteAheadLog.PrepareSegmentAsync"/>
+    public ValueTask PrepareSegmentAsync() => _log.PrepareSegmentAsync();
 
     /// <summary>Writes the <see cref="StopFile"/>. Call it when no group acknowledges anything any more.</summary>
     public Task RecordStopAsync() => _log.DurableEnd.WriteAsync(_disk);

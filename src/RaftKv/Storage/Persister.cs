@@ -95,6 +95,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     public ValueTask MaintainAsync() =>
         snapshots.HasObsolete || node.NeedsMaintenance ? Watch(MaintainBothAsync) : ValueTask.CompletedTask;
 
+    /// <summary>Prepares the next segment beside a <see cref="MaintainAsync"/> that is busy with deletions.</summary>
+    public ValueTask PrepareSegmentAsync() => node.NeedsBlank ? Watch(node.PrepareSegmentAsync) : default;
+
     /// <summary>
     /// Makes a snapshot of this node's state machine durable. After that, a <see cref="StorageWriteKind.Compact"/>
     /// write may refer to it. The current snapshot stays until that write is durable. A snapshot older than the current

@@ -24,7 +24,7 @@ internal sealed class WriteAheadLog
     private bool _isFlushPlanned;
     private long _lastBatch;
     private uint _lastChecksum;
-    private BlankSegment? _next;
+    private Task<BlankSegment>? _next;
     private int _blanks;
 
     private WriteAheadLog(
@@ -48,7 +48,8 @@ internal sealed class WriteAheadLog
     /// <summary>Whether <see cref="MaintainAsync"/> has work to do.</summary>
     public bool NeedsMaintenance => _segments.HasObsolete || NeedsBlank;
 
-    private bool NeedsBlank => _tail.IsHalfFull && _next is null;
+    /// <summary>Whether <see cref="PrepareSegmentAsync"/> has work to do.</summary>
+    public bool NeedsBlank => _tail.IsHalfFull && _next is null;
 
     /// <summary>Opens the log in these segments, or creates a new log if there are none.</summary>
     /// <returns>The log and the groups that it contains.</returns>
@@ -121,10 +122,17 @@ internal sealed class WriteAheadLog
     public async ValueTask MaintainAsync()
     {
         await DeleteObsoleteAsync();
+        await PrepareSegmentAsync();
+    }
+
+    /// <summary>Prepares the next segment if it is needed soon. Deletions may be in progress.</summary>
+    public async ValueTask PrepareSegmentAsync()
+    {
         if (!NeedsBlank)
             return;
         AskIdleGroupsToMove();
-        _next = await CreateBlankAsync(Length(_options, _groups.Count, 0));
+        _next = CreateBlankAsync(Length(_options, _groups.Count, 0));
+        await _next;
     }
 
     /// <summary>
@@ -174,8 +182,9 @@ internal sealed class WriteAheadLog
         (GroupId, LogSummary)[] groups =
             [.. _groups.Values.Where(group => group.Exists).Select(group => (group.Id, group.Durable))];
         var length = Length(_options, groups.Length, batchBytes);
-        var blank = _next?.Length >= length ? _next : await CreateBlankAsync(length);
-        if (blank == _next)
+        var prepared = _next is null ? null : await _next;
+        var blank = prepared?.Length >= length ? prepared : await CreateBlankAsync(length);
+        if (blank == prepared)
             _next = null;
         var header = new SegmentHeader(_segments.Newest + 1, blank.Length, _lastBatch, _lastChecksum, groups);
         Moments.Reach(Moment.SegmentRolls);

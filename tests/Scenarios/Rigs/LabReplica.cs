@@ -38,12 +38,13 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
             await test(rig, lab);
         });
 
-    public async Task StartAsync(int members, Func<ReplicaOptions, ReplicaOptions>? configure = null)
+    public async Task StartAsync(
+        int members, Func<ReplicaOptions, ReplicaOptions>? configure = null, Func<IDisk, IDisk>? wrap = null)
     {
         var options = new LabCluster(rig, members).OptionsOf(Self.Value).Replica;
         var disk = new Subdirectory(Disk, Subdirectory.Root, () => Opening);
         var storage = new StorageOptions { SegmentBytes = 32 * 1024 };
-        var stored = await Persister.OpenAsync(disk, storage, new("c", Self), options.FirstStart);
+        var stored = await Persister.OpenAsync(wrap?.Invoke(disk) ?? disk, storage, new("c", Self), options.FirstStart);
         Replica = await ReplicaStart.RunAsync(
             $"{Self}", configure?.Invoke(options) ?? options, stored, rig.Platform, this, new TurnMemory(),
             new ReplicaPeers((in Message message) => Sent.Add(message)));

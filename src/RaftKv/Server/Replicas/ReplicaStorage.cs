@@ -87,7 +87,9 @@ internal sealed class ReplicaStorage<TResult>(
                 return;
             FlushSeconds?.Record(TimeSpan.FromTicks(now() - began).TotalSeconds);
             replica.Enqueue(Input.Persisted(_flushedToken));
-            _ = MaintainAsync();
+            // Deletions can take so long that the log would reach the end of its segment first.
+            if (!MaintainAsync().IsCompleted)
+                replica.Background.Run(async _ => await persister.PrepareSegmentAsync());
         }
     }
 
