@@ -22,6 +22,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly OpenFiles _openFiles = new();
     private readonly FreeSpace _freeSpace;
     private readonly DiskThread _thread;
+    private readonly DeletionPace _deletions;
     private int _scratchFiles;
     private bool _hasBegunStage;
 
@@ -47,6 +48,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         _data = new OpenDirectory(_paths.Data);
         _log = _paths.IsSplit ? new OpenDirectory(_paths.Log) : _data;
         _freeSpace = new FreeSpace(_paths.Data);
+        _deletions = new DeletionPace(loop.Timers);
         _thread = new DiskThread("disk " + directory, loop);
     }
 
@@ -112,9 +114,10 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     /// </remarks>
     public async ValueTask DeleteAsync(string name)
     {
-        var freed = Task.CompletedTask;
+        Task? freed = null;
         await ChangeAsync(() => freed = LargeFile.Delete(PathOf(name), Delete, Freeing));
-        await freed;
+        if (freed is not null)
+            await _deletions.RestAfterAsync(freed);
 
         void Delete()
         {

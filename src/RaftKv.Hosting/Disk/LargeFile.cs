@@ -8,14 +8,15 @@ namespace RaftKv.Hosting.Disk;
 /// </summary>
 internal static class LargeFile
 {
-    private const long LeastBytes = 32 << 20;
+    /// <summary>A disk may need a millisecond for each MiB. A segment of the log is large.</summary>
+    private const long LeastBytes = 4 << 20;
 
     /// <summary>Removes the name of a file at once.</summary>
     /// <param name="path">The file. It may be small or absent.</param>
     /// <param name="delete">Deletes the file, and closes its other handles.</param>
     /// <param name="freeing">Closes the last handle.</param>
-    /// <returns>Completes when the space is free.</returns>
-    public static Task Delete(string path, Action delete, TaskScheduler freeing)
+    /// <returns>Completes when the space is free; <see langword="null"/> if it is free already.</returns>
+    public static Task? Delete(string path, Action delete, TaskScheduler freeing)
     {
         var last = KeepIfLarge(path);
         try
@@ -29,7 +30,7 @@ internal static class LargeFile
         }
 
         return last is null
-            ? Task.CompletedTask
+            ? null
             : Task.Factory.StartNew(last.Dispose, CancellationToken.None, TaskCreationOptions.LongRunning, freeing);
     }
 

@@ -134,10 +134,10 @@ public sealed class FileDiskTests : IDisposable
         using var disk = new FileDisk(_directory, _loop) { Freeing = freeing.Scheduler! };
         using (var scratch = disk.CreateScratchFile())
             scratch.Write(100 << 20, [1]);
-        using (var snapshot = await disk.OpenAsync("snapshot"))
-            snapshot.Write(100 << 20, new byte[1]);
+        using (var segment = await disk.OpenAsync("segment"))
+            segment.Write(new StorageOptions().SegmentBytes - 1, new byte[1]);
 
-        var deletion = disk.DeleteAsync("snapshot");
+        var deletion = disk.DeleteAsync("segment");
         await disk.FlushDirectoryAsync();
 
         Assert.Empty(await disk.ListAsync());
