@@ -1,12 +1,14 @@
 using System.Buffers.Binary;
 using System.Numerics;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 
 namespace RaftKv.Checksums;
 
 /// <summary>CRC-32C (Castagnoli). It uses the processor's instruction if there is one.</summary>
 /// <remarks>
-/// The instruction takes three cycles, but one can begin in each cycle. So long input runs in three lanes at once.
+/// On x86-64 the instruction takes three cycles, but one can begin in each cycle. So long input runs in three lanes at
+/// once. Those name the instruction, because <see cref="BitOperations"/> in a native program asks for it at each call.
 /// </remarks>
 internal static class Crc32C
 {
@@ -20,7 +22,7 @@ internal static class Crc32C
     {
         var crc = ~checksum;
         var words = MemoryMarshal.Cast<byte, ulong>(bytes);
-        for (; words.Length >= 3 * LaneWords; words = words[(3 * LaneWords)..])
+        for (; Sse42.X64.IsSupported && words.Length >= 3 * LaneWords; words = words[(3 * LaneWords)..])
             crc = AppendLanes(crc, words);
         foreach (var word in words)
             crc = Step(crc, word);
@@ -29,19 +31,21 @@ internal static class Crc32C
         return ~crc;
     }
 
-    private static uint AppendLanes(uint first, ReadOnlySpan<ulong> words)
+    private static uint AppendLanes(uint crc, ReadOnlySpan<ulong> words)
     {
-        var second = 0u;
-        var third = 0u;
+        words = words[..(3 * LaneWords)];
+        ulong first = crc;
+        ulong second = 0;
+        ulong third = 0;
         for (var i = 0; i < LaneWords; i++)
         {
-            first = Step(first, words[i]);
-            second = Step(second, words[LaneWords + i]);
-            third = Step(third, words[(2 * LaneWords) + i]);
+            first = Sse42.X64.Crc32(first, words[i]);
+            second = Sse42.X64.Crc32(second, words[LaneWords + i]);
+            third = Sse42.X64.Crc32(third, words[(2 * LaneWords) + i]);
         }
 
         // A CRC is linear: the state after a lane is that after as many zeros, plus the lane's own.
-        return SkipLane(SkipLane(first) ^ second) ^ third;
+        return SkipLane(SkipLane((uint)first) ^ (uint)second) ^ (uint)third;
     }
 
     private static uint Step(uint crc, ulong word) =>
