@@ -27,6 +27,9 @@ internal sealed class WriteAheadLog
     private Task<BlankSegment>? _next;
     private int _blanks;
 
+    // After a roll has had to wait for its blank, each blank is begun as early as possible.
+    private bool _hasWaitedForBlank;
+
     private WriteAheadLog(
         IDisk disk, StorageOptions options, StorageIdentity identity, LogRecovery recovery, SegmentWriter tail)
     {
@@ -49,7 +52,10 @@ internal sealed class WriteAheadLog
     public bool NeedsMaintenance => _segments.HasObsolete || NeedsBlank;
 
     /// <summary>Whether <see cref="PrepareSegmentAsync"/> has work to do.</summary>
-    public bool NeedsBlank => _tail.IsHalfFull && _next is null;
+    public bool NeedsBlank => (_tail.IsHalfFull || _hasWaitedForBlank) && _next is null;
+
+    /// <summary>Completes when no blank segment is being prepared.</summary>
+    public Task Preparing => _next ?? Task.CompletedTask;
 
     /// <summary>Opens the log in these segments, or creates a new log if there are none.</summary>
     /// <returns>The log and the groups that it contains.</returns>
@@ -182,6 +188,7 @@ internal sealed class WriteAheadLog
         (GroupId, LogSummary)[] groups =
             [.. _groups.Values.Where(group => group.Exists).Select(group => (group.Id, group.Durable))];
         var length = Length(_options, groups.Length, batchBytes);
+        _hasWaitedForBlank |= !Preparing.IsCompleted;
         var prepared = _next is null ? null : await _next;
         var blank = prepared?.Length >= length ? prepared : await CreateBlankAsync(length);
         if (blank == prepared)
