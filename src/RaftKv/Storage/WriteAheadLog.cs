@@ -24,8 +24,11 @@ internal sealed class WriteAheadLog
     private bool _isFlushPlanned;
     private long _lastBatch;
     private uint _lastChecksum;
-    private BlankSegment? _next;
+    private Task<BlankSegment>? _next;
     private int _blanks;
+
+    // After a roll has had to wait for its blank, each blank is begun as early as possible.
+    private bool _hasWaitedForBlank;
 
     private WriteAheadLog(
         IDisk disk, StorageOptions options, StorageIdentity identity, LogRecovery recovery, SegmentWriter tail)
@@ -48,7 +51,11 @@ internal sealed class WriteAheadLog
     /// <summary>Whether <see cref="MaintainAsync"/> has work to do.</summary>
     public bool NeedsMaintenance => _segments.HasObsolete || NeedsBlank;
 
-    private bool NeedsBlank => _tail.IsHalfFull && _next is null;
+    /// <summary>Whether <see cref="PrepareSegmentAsync"/> has work to do.</summary>
+    public bool NeedsBlank => (_tail.IsHalfFull || _hasWaitedForBlank) && _next is null;
+
+    /// <summary>Completes when no blank segment is being prepared.</summary>
+    public Task Preparing => _next ?? Task.CompletedTask;
 
     /// <summary>Opens the log in these segments, or creates a new log if there are none.</summary>
     /// <returns>The log and the groups that it contains.</returns>
@@ -121,10 +128,17 @@ internal sealed class WriteAheadLog
     public async ValueTask MaintainAsync()
     {
         await DeleteObsoleteAsync();
+        await PrepareSegmentAsync();
+    }
+
+    /// <summary>Prepares the next segment if it is needed soon. Deletions may be in progress.</summary>
+    public async ValueTask PrepareSegmentAsync()
+    {
         if (!NeedsBlank)
             return;
         AskIdleGroupsToMove();
-        _next = await CreateBlankAsync(Length(_options, _groups.Count, 0));
+        _next = CreateBlankAsync(Length(_options, _groups.Count, 0));
+        await _next;
     }
 
     /// <summary>
@@ -174,8 +188,10 @@ internal sealed class WriteAheadLog
         (GroupId, LogSummary)[] groups =
             [.. _groups.Values.Where(group => group.Exists).Select(group => (group.Id, group.Durable))];
         var length = Length(_options, groups.Length, batchBytes);
-        var blank = _next?.Length >= length ? _next : await CreateBlankAsync(length);
-        if (blank == _next)
+        _hasWaitedForBlank |= !Preparing.IsCompleted;
+        var prepared = _next is null ? null : await _next;
+        var blank = prepared?.Length >= length ? prepared : await CreateBlankAsync(length);
+        if (blank == prepared)
             _next = null;
         var header = new SegmentHeader(_segments.Newest + 1, blank.Length, _lastBatch, _lastChecksum, groups);
         Moments.Reach(Moment.SegmentRolls);
