@@ -161,9 +161,11 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <inheritdoc/>
     public KvResult Apply(LogIndex index, ReadOnlyMemory<byte> command)
     {
+        // The store may keep a long value in its command, but the caller may reuse its buffer.
+        var copy = command.ToArray();
         while (true)
         {
-            if (((IAppliesInSlices<KvResult>)this).TryApply(index, command, out var result))
+            if (((IAppliesInSlices<KvResult>)this).TryApply(index, copy, out var result))
                 return result;
         }
     }

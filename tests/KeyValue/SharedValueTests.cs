@@ -10,7 +10,7 @@ public sealed class SharedValueTests
 {
     private const int MaxBytes = 100_000;
 
-    private static readonly byte[] _value = [.. Enumerable.Range(0, 16_000).Select(i => (byte)(i % 251))];
+    private static readonly byte[] _value = [.. Enumerable.Range(0, 16_384).Select(i => (byte)(i % 251))];
 
     private readonly ValueMemory _memory = new(MaxBytes, () => new LabScratchFile());
     private readonly KvStateMachine _machine;
@@ -85,6 +85,18 @@ public sealed class SharedValueTests
         Assert.Equal(_value, Read("key").ToArray());
     }
 
+    [Fact]
+    public void A_program_may_reuse_the_buffer_of_an_encoded_command()
+    {
+        var index = NextIndex();
+        var command = KvCommandCodec.Encode(CommandOf(KvRequest.Put("key", _value)));
+        _machine.Apply(index, command);
+
+        Array.Clear(command);
+
+        Assert.Equal(_value, Read("key").ToArray());
+    }
+
     private ReadOnlyMemory<byte> Read(string key) => _machine.Read(key)!.Value;
 
     private KvCommand CommandOf(KvRequest request) =>
@@ -94,7 +106,8 @@ public sealed class SharedValueTests
     {
         var index = NextIndex();
         var command = KvCommandCodec.Encode(CommandOf(request));
-        Assert.Equal(KvStatus.Ok, _machine.Apply(index, command).Status);
+        Assert.True(((IAppliesInSlices<KvResult>)_machine).TryApply(index, command, out var result));
+        Assert.Equal(KvStatus.Ok, result.Status);
         return command;
     }
 
