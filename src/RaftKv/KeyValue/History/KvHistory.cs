@@ -92,7 +92,8 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
             : change != KvChange.Extend ? HistoryRecord.Full
             : FormOfExtension(previous < Start ? 0 : previous);
         var isDelete = change == KvChange.Delete;
-        var separate = mayTake ? entry?.TakeValue(longFrom: sizes.HistoryBlockBytes / 16) : null;
+        // A shorter value is copied: on the disk, each separate one takes whole pages, and its own reads and writes.
+        var separate = mayTake ? entry?.TakeValue(longFrom: sizes.HistoryBlockBytes / 4) : null;
         var value = form == HistoryRecord.Full && separate is null ? entry!.LiveValue.Span : [];
         var block = BlockWithSpace(HistoryRecord.MostBytes(key) + value.Length, revision);
         var head = HistoryRecord.Write(block.Free, form, isDelete, revision, key, entry);
