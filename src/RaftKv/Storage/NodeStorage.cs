@@ -51,9 +51,6 @@ internal sealed class NodeStorage : IDisposable
     /// <inheritdoc cref="WriteAheadLog.NeedsBlank"/>
     public bool NeedsBlank => _log.NeedsBlank;
 
-    /// <inheritdoc cref="WriteAheadLog.Preparing"/>
-    public Task Preparing => _log.Preparing;
-
     /// <summary>Opens a node's storage, or creates it in an empty directory.</summary>
     /// <param name="disk">The node's directory.</param>
     /// <param name="options">Sizes of files and pieces.</param>

@@ -113,7 +113,7 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <returns>The length of the content in bytes; <see langword="null"/> if the snapshot was ignored.</returns>
     public ValueTask<long?> SaveSnapshotAsync(
         SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, DiskRoom? room = null) =>
-        node.Watch(() => snapshots.SaveAsync(id, cut, () => EndStepAsync(takeTurn), isChanges, room));
+        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, room));
 
     /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
     public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);
@@ -160,13 +160,6 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
         disk.Dispose();
         if (_isAlone)
             node.Dispose();
-    }
-
-    /// <summary>Leaves the disk to a blank segment, because callers will soon wait for that.</summary>
-    private async Task EndStepAsync(Func<Task> takeTurn)
-    {
-        await node.Preparing;
-        await takeTurn();
     }
 
     private async ValueTask MaintainBothAsync()

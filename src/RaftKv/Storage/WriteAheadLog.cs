@@ -54,9 +54,6 @@ internal sealed class WriteAheadLog
     /// <summary>Whether <see cref="PrepareSegmentAsync"/> has work to do.</summary>
     public bool NeedsBlank => (_tail.IsHalfFull || _hasWaitedForBlank) && _next is null;
 
-    /// <summary>Completes when no blank segment is being prepared.</summary>
-    public Task Preparing => _next ?? Task.CompletedTask;
-
     /// <summary>Opens the log in these segments, or creates a new log if there are none.</summary>
     /// <returns>The log and the groups that it contains.</returns>
     public static async Task<(WriteAheadLog Log, SortedDictionary<GroupId, LogReplay> Groups)> OpenAsync(
@@ -188,7 +185,7 @@ internal sealed class WriteAheadLog
         (GroupId, LogSummary)[] groups =
             [.. _groups.Values.Where(group => group.Exists).Select(group => (group.Id, group.Durable))];
         var length = Length(_options, groups.Length, batchBytes);
-        _hasWaitedForBlank |= !Preparing.IsCompleted;
+        _hasWaitedForBlank |= _next is { IsCompleted: false };
         var prepared = _next is null ? null : await _next;
         var blank = prepared?.Length >= length ? prepared : await CreateBlankAsync(length);
         if (blank == prepared)

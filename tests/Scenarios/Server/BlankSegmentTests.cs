@@ -31,17 +31,15 @@ public sealed class BlankSegmentTests
         Assert.InRange(blanks.Count, 3, 4);
     });
 
+    /// <summary>On a saturated disk, a blank is nearly always in progress. The log would grow meanwhile.</summary>
     [Fact]
-    public void A_snapshot_leaves_the_disk_to_a_blank() => Rig.Run(async rig =>
+    public void A_snapshot_does_not_wait_for_a_blank() => Rig.Run(async rig =>
     {
         await StartAsync(rig, snapshotEvery: 20);
-        var blank = new TaskCompletionSource();
-        _disk.MayOpenBlank = blank.Task;
+        _disk.MayOpenBlank = new TaskCompletionSource().Task;
 
         await AppendAsync(entries: 24);
-        Assert.True(_lab.Replica.Snapshots.IsSaving);
 
-        blank.SetResult();
         await rig.UntilAsync(() => _lab.Raft.Snapshot.Index.Value == 20, Rig.Moment);
     });
 
