@@ -9,6 +9,9 @@ internal sealed class DeletionPace(TimeProvider time)
     /// <summary>A rest is so much longer than its deletion, because other members may share the disk.</summary>
     private const int RestFactor = 4;
 
+    /// <summary>The log grows during the rests, so a disk with less free space gets none.</summary>
+    private const long LeastFreeBytes = 1 << 30;
+
     private static readonly TimeSpan _longestRest = TimeSpan.FromMilliseconds(250);
 
     /// <summary>A longer series goes on without rests, so that deletions keep up with any log.</summary>
@@ -18,14 +21,14 @@ internal sealed class DeletionPace(TimeProvider time)
     private long? _lastEnded;
 
     /// <summary>Waits until a deleted file's space is free, and then leaves the disk to the log for a while.</summary>
-    public async Task RestAfterAsync(Task freed)
+    public async Task RestAfterAsync(Task freed, long freeBytes)
     {
         var began = time.GetTimestamp();
         if (_lastEnded is not { } ended || time.GetElapsedTime(ended) > _longestRest)
             _seriesBegan = began;
         await freed;
         var rest = time.GetElapsedTime(began) * RestFactor;
-        if (time.GetElapsedTime(_seriesBegan) < _longestSeries)
+        if (freeBytes >= LeastFreeBytes && time.GetElapsedTime(_seriesBegan) < _longestSeries)
             await Task.Delay(rest < _longestRest ? rest : _longestRest, time);
         _lastEnded = time.GetTimestamp();
     }

@@ -21,6 +21,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly OpenDirectory _log;
     private readonly OpenFiles _openFiles = new();
     private readonly FreeSpace _freeSpace;
+    private readonly FreeSpace _freeSpaceOfLog;
     private readonly DiskThread _thread;
     private readonly DeletionPace _deletions;
     private int _scratchFiles;
@@ -48,6 +49,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         _data = new OpenDirectory(_paths.Data);
         _log = _paths.IsSplit ? new OpenDirectory(_paths.Log) : _data;
         _freeSpace = new FreeSpace(_paths.Data);
+        _freeSpaceOfLog = new FreeSpace(_paths.Log);
         _deletions = new DeletionPace(loop.Timers);
         _thread = new DiskThread("disk " + directory, loop);
     }
@@ -115,9 +117,15 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     public async ValueTask DeleteAsync(string name)
     {
         Task? freed = null;
-        await ChangeAsync(() => freed = LargeFile.Delete(PathOf(name), Delete, Freeing));
+        var freeBytes = FreeSpace.Unknown;
+        await ChangeAsync(() =>
+        {
+            freed = LargeFile.Delete(PathOf(name), Delete, Freeing);
+            if (freed is not null)
+                freeBytes = (IsSegment(name) ? _freeSpaceOfLog : _freeSpace).Measure();
+        });
         if (freed is not null)
-            await _deletions.RestAfterAsync(freed);
+            await _deletions.RestAfterAsync(freed, freeBytes);
 
         void Delete()
         {

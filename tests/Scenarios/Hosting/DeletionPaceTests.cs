@@ -7,14 +7,15 @@ namespace RaftKv.Scenarios.Storage;
 public sealed class DeletionPaceTests
 {
     [Theory]
-    [InlineData(20, 100)]
-    [InlineData(1_000, 1_250)]
-    public void A_deletion_leaves_the_disk_to_the_log_for_a_limited_time(int freeingMs, int totalMs) =>
+    [InlineData(20, FreeSpace.Unknown, 100)]
+    [InlineData(1_000, 2L << 30, 1_250)]
+    [InlineData(20, 200 << 20, 20)]
+    public void A_deletion_rests_for_a_limited_time_unless_space_is_short(int freeingMs, long freeBytes, int totalMs) =>
         Rig.Run(async rig =>
         {
             var began = rig.Now;
 
-            await new DeletionPace(rig.Platform.Time).RestAfterAsync(rig.SleepAsync(Rig.Ms(freeingMs)));
+            await new DeletionPace(rig.Platform.Time).RestAfterAsync(rig.SleepAsync(Rig.Ms(freeingMs)), freeBytes);
 
             Assert.InRange(rig.Now - began, Rig.Ms(totalMs), Rig.Ms(totalMs + 10));
         });
@@ -32,7 +33,7 @@ public sealed class DeletionPaceTests
         {
             var began = rig.Now;
             for (var file = 0; file < files; file++)
-                await pace.RestAfterAsync(rig.SleepAsync(Rig.Ms(20)));
+                await pace.RestAfterAsync(rig.SleepAsync(Rig.Ms(20)), FreeSpace.Unknown);
             return rig.Now - began;
         }
     });
