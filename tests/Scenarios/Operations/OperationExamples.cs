@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Scenarios.Operations;
