@@ -24,7 +24,7 @@ internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, Seed
 
     private readonly HashSet<NodeId> _recovered = [];
 
-    /// <summary>Makes a follower need a snapshot. After the faults alone, most get theirs before the load begins.</summary>
+    /// <summary>Makes a follower need a snapshot. After the faults alone, most get theirs before the load.</summary>
     public void LeaveFollowerBehind()
     {
         if (cluster.Machines.FirstOrDefault(Overtaking.CanSpare) is not { } follower)
