@@ -76,6 +76,9 @@ internal sealed class RestartProcedures(Site site)
     public bool Deploy()
     {
         var (cluster, servers) = (site.Cluster, ((ClassWorkload)site.Clients).Servers);
+        // A version that an obstacle has delayed begins only when all members answer.
+        if (!HasBegun())
+            site.Troubles.HelpLearner();
         site.Insist("the beginning of the deployed version", HasBegun);
         if (!servers.DeployNext())
             return false;
