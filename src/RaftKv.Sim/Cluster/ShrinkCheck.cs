@@ -72,6 +72,8 @@ internal sealed class ShrinkCheck(SimWorld world, SimCluster cluster, SeedConfig
             Raft = options.Replica.Raft with { SnapshotBytesPerSecond = 0 },
             SnapshotEveryEntries = 1_000_000,
             TrailingEntries = 0,
+            // A leader also keeps the entries after a snapshot that it sends.
+            TrailingBytes = 0,
         },
         Storage = options.Storage with { SegmentBytes = ValueBytes, SnapshotChunkBytes = ValueBytes },
     };
