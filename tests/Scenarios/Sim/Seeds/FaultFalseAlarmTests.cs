@@ -110,6 +110,37 @@ public sealed class FaultFalseAlarmTests
     }
 
     [Fact]
+    public void A_leader_may_send_a_snapshot_while_deleted_data_is_compacted()
+    {
+        var settings = _calm with
+        {
+            Sizes = new() { ShrunkBytes = 500 },
+            Raft = _calm.Raft with { MaxAppendBytes = 1, MaxInflightAppends = 1 },
+        };
+        var (run, cluster) = Clusters.Create(settings);
+        Clusters.Start(run, cluster);
+        var slow = cluster.Hosts[^1];
+        var links = cluster.Hosts.SkipLast(1).Select(other => run.World.Network.Link(other.Index, slow.Index)).ToList();
+        links.ForEach(link => link.ExtraLatency = _timeout / 50);
+        // Each value then makes a snapshot due, so the slow follower needs one.
+        cluster.Configure = options => options with { Replica = options.Replica with { SnapshotEveryBytes = 10_000 } };
+        var hasSentSnapshot = false;
+        run.World.Scheduler.CallbackEnded += _ =>
+        {
+            var isSending = cluster.Leaders.Any(one => one.Server!.Replica.Raft.OldestSnapshotInTransfer is not null);
+            if (hasSentSnapshot || !isSending)
+                return;
+            hasSentSnapshot = true;
+            links.ForEach(link => link.ExtraLatency = _timeout / 2);
+        };
+
+        new ShrinkCheck(run.World, cluster, settings).Run();
+
+        Assert.Null(run.World.Failure);
+        Assert.True(hasSentSnapshot);
+    }
+
+    [Fact]
     public void A_server_in_the_middle_of_an_entry_may_still_have_the_old_roles()
     {
         var (run, cluster) = Clusters.Create(_calm);
