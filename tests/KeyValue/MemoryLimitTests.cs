@@ -5,7 +5,7 @@ using static RaftKv.Scenarios.KeyValue.KvCommands;
 
 namespace RaftKv.Scenarios.KeyValue;
 
-/// <summary>What a store without a server counts towards a memory limit.</summary>
+/// <summary>The bytes that a store without a server counts towards a memory limit.</summary>
 public sealed class MemoryLimitTests
 {
     private const long Limit = 2_000_000;

@@ -2,7 +2,7 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>What the manual says about an operation. The oracle never asks the product's traits.</summary>
+/// <summary>The manual's rules for an operation. The oracle never asks the product's traits.</summary>
 /// <param name="Writes">Whether it may change the store by itself.</param>
 /// <param name="NeedsSpace">Whether it may add a value or a lease, so that a full store may refuse it.</param>
 /// <param name="KeepsResult">Whether it is a write whose result may have values, which its session keeps.</param>

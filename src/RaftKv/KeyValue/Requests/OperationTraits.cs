@@ -1,7 +1,7 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// What the codecs, checks, queues and gates must know about an operation. Every member is required, so a new operation
+/// The traits of an operation, for the codecs, checks, queues and gates. Every member is required, so a new operation
 /// decides each of them. <see cref="OperationTable"/> has the values.
 /// </summary>
 internal sealed class OperationTraits
