@@ -4,7 +4,7 @@ using RaftKv.Diagnostics;
 namespace RaftKv.Consensus;
 
 /// <summary>
-/// The sizes of pages, batches and nodes of indexes. They are no options: every real server has the defaults. The
+/// The sizes of pages, batches, queues and index nodes. They are no options: every real server has the defaults. The
 /// simulator makes them small, so that a short run reaches the code at their edges. All members must have the same.
 /// </summary>
 /// <remarks>
@@ -99,6 +99,33 @@ internal sealed record Sizes
     /// <summary>Fewer bytes of uncommitted entries are no backlog, however late the heartbeats are.</summary>
     public int LeastLinkWindowBytes { get; init; } = 16 * 1024;
 
+    /// <summary>A lane of waiting writes holds as many bytes as may be uncommitted, but at least these.</summary>
+    public int LeastLaneBytes { get; init; } = 1024 * 1024;
+
+    /// <summary>The smallest result that reserves memory. A shorter one takes no more than its write.</summary>
+    public int LeastCountedResultBytes { get; init; } = 1024;
+
+    /// <summary>The most connections that a Clerk opens to one server only for long polls.</summary>
+    public int PollChannels { get; init; } = 16;
+
+    /// <summary>A long poll with a longer request counts towards the memory of its connection.</summary>
+    public int UncountedPollBytes { get; init; } = 4096;
+
+    /// <summary>The most queries of a class that wait for the worker.</summary>
+    public int QueuedQueries { get; init; } = 4096;
+
+    /// <summary>The most results that wait for a retry. Beyond it, a query runs only during an attempt.</summary>
+    public int KeptQueryResults { get; init; } = 32;
+
+    /// <summary>The size of results that ends a batch, because the next query's client may be congested.</summary>
+    public int QueryBatchBytes { get; init; } = 256 * 1024;
+
+    /// <summary>The most different queries that wait for a change. Commands wait while they run.</summary>
+    public int WaitingQueries { get; init; } = 1000;
+
+    /// <summary>A backup from memory keeps so many bytes that it has sent, because its client may ask again.</summary>
+    public int KeptBackupBytes { get; init; } = 1 << 20;
+
     /// <summary>After so many keys, the other leases wait for the next command, so that a turn is not long.</summary>
     public int ExpiredKeys { get; init; } = 1_000;
 
@@ -136,6 +163,8 @@ internal sealed record Sizes
         RequireWithin(EvictedBytes, 1, int.MaxValue);
         RequireWithin(ExpiredKeys, 1, int.MaxValue);
         RequireWithin(LeastRequestWindowBytes, 1, int.MaxValue);
+        RequireWithin(QueuedQueries, 1, int.MaxValue);
+        RequireWithin(QueryBatchBytes, 1, int.MaxValue);
     }
 
     /// <summary>Lists the relations between the sizes that do not hold.</summary>

@@ -5,18 +5,17 @@ namespace RaftKv.Rpc;
 /// requests of each connection, and a request that waits must not use up that limit for those that work.
 /// </summary>
 /// <param name="requestsInFlight">The most requests of a connection.</param>
+/// <param name="maxChannels">The most further connections.</param>
 /// <param name="open">Creates a channel to the server.</param>
-internal sealed class PollChannels(int requestsInFlight, Func<RpcChannel> open) : IDisposable
+internal sealed class PollChannels(int requestsInFlight, int maxChannels, Func<RpcChannel> open) : IDisposable
 {
-    public const int MaxChannels = 16;
-
     private readonly List<RpcChannel> _channels = [];
 
     /// <summary>The long polls that may share the first connection with other requests.</summary>
     public int ShareOfFirst => requestsInFlight / 8;
 
     /// <summary>The most long polls at one server.</summary>
-    public long Limit => ShareOfFirst + ((long)MaxChannels * requestsInFlight);
+    public long Limit => ShareOfFirst + ((long)maxChannels * requestsInFlight);
 
     /// <summary>A channel that can take another long poll; <see langword="null"/> if all are full.</summary>
     public RpcChannel? FindFree()
@@ -30,7 +29,7 @@ internal sealed class PollChannels(int requestsInFlight, Func<RpcChannel> open) 
 
         if (_channels.Find(channel => !IsFull(channel)) is { } free)
             return free;
-        if (_channels.Count == MaxChannels)
+        if (_channels.Count == maxChannels)
             return null;
         _channels.Add(open());
         return _channels[^1];

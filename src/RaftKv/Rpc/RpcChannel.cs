@@ -50,7 +50,7 @@ internal sealed class RpcChannel : IKvChannel
         _current = _connect();
         _frames = new FrameWriter(options.MaxBodyBytes);
         _openAnother = () => new RpcChannel(platform, self, address, expected, options, group);
-        _pollChannels = new PollChannels(options.MaxRequestsInFlight, _openAnother);
+        _pollChannels = new PollChannels(options.MaxRequestsInFlight, options.Sizes.PollChannels, _openAnother);
     }
 
     /// <summary>The number of calls that wait for a response.</summary>

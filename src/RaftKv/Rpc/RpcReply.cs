@@ -9,8 +9,6 @@ internal sealed class RpcReply : IClientFlow
     /// <summary>The memory of a waiting request beside its bytes: the command, and the methods that wait.</summary>
     public const int ObjectsBytes = 2048;
 
-    private const int UncountedPollBytes = ObjectsBytes + 4096;
-
     private readonly ulong _correlation;
     private readonly int _memoryBytes;
     private RpcServerConnection? _connection;
@@ -93,7 +91,7 @@ internal sealed class RpcReply : IClientFlow
         _connection!.LongPolls++;
         var closing = _connection.Closing;
         // The limit on requests in flight bounds the memory of short polls only.
-        if (_memoryBytes > UncountedPollBytes)
+        if (_memoryBytes > ObjectsBytes + _connection.Sizes.UncountedPollBytes)
         {
             _pollEnded = new TaskCompletionSource();
             _ = _connection.CountWhileAsync(_pollEnded.Task, _memoryBytes);

@@ -93,7 +93,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
     /// Whether so much is unsent that further reads must wait. While the connections' memory fills, they wait earlier,
     /// so that many slow clients do not cost any of them its connection.
     /// </summary>
-    public bool IsCongested => !_closed && _connection.UnsentBytes > _server.Options.Sizes.UnsentReplyBytes
+    public bool IsCongested => !_closed && _connection.UnsentBytes > Sizes.UnsentReplyBytes
         / (_share is { IsFilling: true } ? FillingDivisor : 1);
 
     /// <summary>See <see cref="IConnection.RemoteAddress"/>.</summary>
@@ -121,6 +121,8 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
 
     /// <summary>Whether the connection has closed.</summary>
     public bool IsClosed => _closed;
+
+    public Sizes Sizes => _server.Options.Sizes;
 
     /// <summary>Builds the frames of responses.</summary>
     public FrameWriter Frames => _server.Frames;

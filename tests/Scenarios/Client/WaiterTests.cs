@@ -97,7 +97,7 @@ public sealed class WaiterTests
     [Fact]
     public void A_watch_beyond_all_connections_gets_its_events_after_its_wait() => Run(async (rig, cluster, clerk) =>
     {
-        const int Limit = (InFlight / 8) + (PollChannels.MaxChannels * InFlight);
+        const int Limit = (InFlight / 8) + (16 * InFlight);
         var watches = Enumerable.Range(0, Limit)
             .Select(_ => clerk.ReadEventsAsync(KvScan.Of("k"), 1, 2 * _minute).AsTask()).ToArray();
 

@@ -14,12 +14,6 @@ internal sealed class ClassQueries(
     Replica<KvResult> replica, KvStateMachine machine, ReadGate gate, Referral referral, LiveSettings settings,
     TimeProvider time, TimeSpan pause) : IDisposable
 {
-    /// <summary>The most results that wait for a retry. Beyond it, a query runs only during an attempt.</summary>
-    private const int MaxKept = 32;
-
-    /// <summary>The most queries that wait for the worker.</summary>
-    private const int MaxQueued = 4096;
-
     /// <summary>A query has its arguments twice: in its run or its topic, and in its latest attempt.</summary>
     private const int CopiesOfArguments = 2;
 
@@ -28,9 +22,6 @@ internal sealed class ClassQueries(
 
     /// <summary>The most queries before commands get their turn again.</summary>
     private const int MaxBatch = 16;
-
-    /// <summary>The size of results that ends a batch, because the next query's client may be congested.</summary>
-    private const int BatchBytes = 256 * 1024;
 
     /// <summary>How long an attempt waits for its result. This is far less than its time-out.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
@@ -67,7 +58,7 @@ internal sealed class ClassQueries(
             return new KvReply(new KvResult(KvStatus.Ok, State.Version.Encode()));
         if ((settings.Limits.Problem(command.Request) ?? State.WhyUnknown(command.Request)) is { } problem)
             return new KvReply(KvStatus.Rejected, problem);
-        if (_open.Count >= MaxQueued || client is { IsUnwanted: true })
+        if (_open.Count >= machine.Sizes.QueuedQueries || client is { IsUnwanted: true })
             return gate.RefuseOverload();
         if (command.Request.Time > TimeSpan.Zero)
             return await Waiters.WaitAsync(command.Request, client);
@@ -184,7 +175,8 @@ internal sealed class ClassQueries(
         var state = State;
         var input = new CallInput(state.Commands);
         var revision = machine.Revision;
-        state.Object.Worker.Add(() => RunOnWorker(batch, state, input), OnDone, PauseCause.Queries);
+        var maxBytes = machine.Sizes.QueryBatchBytes;
+        state.Object.Worker.Add(() => RunOnWorker(batch, state, input, maxBytes), OnDone, PauseCause.Queries);
 
         void OnDone(List<CallOutcome> outcomes)
         {
@@ -221,7 +213,7 @@ internal sealed class ClassQueries(
 
     /// <summary>A caller has gone if it says so, if its connection has closed, or if it has not asked again.</summary>
     private bool IsWanted(Run run) => run.Attempt is { Task.IsCompleted: true }
-        ? _kept < MaxKept && time.GetElapsedTime(run.AskedToRetryAt) < RetryTime
+        ? _kept < machine.Sizes.KeptQueryResults && time.GetElapsedTime(run.AskedToRetryAt) < RetryTime
         : run.Client is not ({ IsUnwanted: true } or RpcReply { IsCancelled: true });
 
     /// <summary>Ends a run without a result. A retry that comes all the same begins a new one.</summary>
@@ -233,11 +225,11 @@ internal sealed class ClassQueries(
         run.Attempt?.TrySetResult(_stillRuns);
     }
 
-    private static List<CallOutcome> RunOnWorker(List<Run> batch, ClassState state, CallInput input)
+    private static List<CallOutcome> RunOnWorker(List<Run> batch, ClassState state, CallInput input, int maxBytes)
     {
         var outcomes = new List<CallOutcome>(batch.Count);
         var bytes = 0L;
-        while (outcomes.Count < batch.Count && bytes < BatchBytes)
+        while (outcomes.Count < batch.Count && bytes < maxBytes)
         {
             var outcome = state.Object.Instance.Run(batch[outcomes.Count].Command.Request, input);
             bytes += outcome.Result.Value?.Length ?? 0;

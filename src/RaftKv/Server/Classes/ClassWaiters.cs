@@ -11,15 +11,13 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class ClassWaiters : IDisposable
 {
-    /// <summary>The most different queries. Commands wait while they run.</summary>
-    private const int MaxTopics = 1000;
-
     private readonly Replica<KvResult> _replica;
     private readonly ReadGate _gate;
     private readonly TimeProvider _time;
     private readonly BackgroundJob _waking;
     private readonly Referral _referral;
     private readonly TimeSpan _interval;
+    private readonly int _maxTopics;
     private readonly Func<KvRequest, Task<KvReply>> _run;
     private readonly OrderedDictionary<(KvKey Method, KvKey Arguments), Topic> _topics = [];
 
@@ -43,6 +41,7 @@ internal sealed class ClassWaiters : IDisposable
         _waking = new BackgroundJob(replica.Background);
         _referral = referral;
         _interval = interval;
+        _maxTopics = machine.Sizes.WaitingQueries;
         _run = run;
         machine.Restored += OnChange;
         // Without a leader, nothing changes here. Another server may know more.
@@ -65,8 +64,8 @@ internal sealed class ClassWaiters : IDisposable
         var key = (request.Key, new KvKey(request.Value.Span));
         if (!_topics.TryGetValue(key, out var topic))
         {
-            if (Count >= MaxTopics)
-                return new KvReply(KvStatus.Busy, $"{MaxTopics} different queries are waiting at this server");
+            if (Count >= _maxTopics)
+                return new KvReply(KvStatus.Busy, $"{_maxTopics} different queries are waiting at this server");
             topic = new Topic(key, request, new KeptResult(_gate), new BackgroundJob(_replica.Background));
             _topics.Add(key, topic);
         }

@@ -17,8 +17,6 @@ namespace RaftKv.Server;
 internal sealed class MemorySnapshot<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, int chunkBytes)
 {
-    private const int KeptBytes = 1 << 20;
-
     private readonly ArrayBufferWriter<byte> _step = new();
 
     /// <summary>The part of the stream from <see cref="_start"/> on.</summary>
@@ -35,6 +33,9 @@ internal sealed class MemorySnapshot<TResult>(
 
     /// <summary>The last of the measurements and reads, which run one after the other.</summary>
     private Task _work = Task.CompletedTask;
+
+    /// <summary>The window must hold the whole chunk that is being read.</summary>
+    private int KeptBytes => Math.Max(chunkBytes, raft.Options.Sizes.KeptBackupBytes);
 
     private long End => _start + _window.Count;
 

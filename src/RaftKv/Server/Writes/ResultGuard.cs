@@ -11,9 +11,6 @@ internal sealed class ResultGuard(KvStateMachine machine, MemoryGuard memory)
     /// <summary>The most keys that an estimate looks up. It runs outside any slice.</summary>
     private const int MostLookups = 8;
 
-    /// <summary>The smallest result that counts. A shorter one takes no more than the rest of its write.</summary>
-    private const int LeastBytes = 1024;
-
     /// <summary>The estimates of the writes that are proposed and not applied yet.</summary>
     public long PendingBytes { get; set; }
 
@@ -22,7 +19,7 @@ internal sealed class ResultGuard(KvStateMachine machine, MemoryGuard memory)
     {
         var lookups = 0;
         var bytes = CostOf(request, ref lookups);
-        return bytes < LeastBytes ? 0 : bytes;
+        return bytes < machine.Sizes.LeastCountedResultBytes ? 0 : bytes;
     }
 
     /// <summary>

@@ -15,9 +15,6 @@ internal sealed class WriteQueue
     /// <summary>The entries of a turn travel in one message. A whole window in one would leave the link idle.</summary>
     private const int MessagesPerWindow = 4;
 
-    /// <summary>A lane holds as many bytes as the log may have uncommitted, but at least these.</summary>
-    private const long LeastLaneBytes = 1024 * 1024;
-
     /// <summary>The least time between two searches for callers that have gone.</summary>
     private const long SearchTicks = 50 * TimeSpan.TicksPerMillisecond;
 
@@ -86,7 +83,8 @@ internal sealed class WriteQueue
         var bytes = write.MemoryBytes;
         if (bytes == 0)
             return true;
-        if (lane.MemoryBytes >= Math.Max(LeastLaneBytes, _replica.Raft.Options.MaxUncommittedBytes)
+        var options = _replica.Raft.Options;
+        if (lane.MemoryBytes >= Math.Max(options.Sizes.LeastLaneBytes, options.MaxUncommittedBytes)
             || !_node.Memory.TryAdd(MemoryUse.Requests, bytes, isSmall: write.Lane != WriteLane.Large))
             return false;
         lane.MemoryBytes += bytes;
