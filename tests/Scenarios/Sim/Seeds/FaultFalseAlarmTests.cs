@@ -176,6 +176,44 @@ public sealed class FaultFalseAlarmTests
     }
 
     [Fact]
+    public void The_operator_starts_a_stopped_learner_that_holds_back_a_version()
+    {
+        var settings = _calm with
+        {
+            HostsClass = true,
+            Class = new() { FirstRelease = 1 },
+            Operator = new()
+            {
+                Procedures = 0,
+                FirstProtocol = ProtocolVersions.Supported.Newest,
+                CommandFaultPercent = 0,
+            },
+        };
+        var (run, cluster) = Clusters.Create(settings);
+        var workload = new ClassWorkload(run, cluster, settings, Ledger.Test);
+        var site = new Site(run.World, cluster, settings, workload, new SeedFaults(run, cluster, settings, workload));
+        Clusters.Start(run, cluster);
+        new OperatorProcedures(site).Run();
+        workload.Start();
+        run.World.RunFor(_timeout * 10);
+        var learner = site.Cluster.Nodes[^1];
+        new MemberProcedures(site).ChangeVote(learner, MemberChangeKind.Demote);
+        learner.Host.Crash(isPowerLoss: false);
+        site.Troubles.OfLearner = learner.Host.StartIfDown;
+        Assert.True(workload.Servers.DeployNext());
+        site.Cluster.Nodes.ForEach(voter => site.Serve(voter));
+        run.World.RunFor(_timeout * 20);
+        Assert.Equal(1, VersionInForce());
+
+        new RestartProcedures(site).Deploy();
+
+        Assert.Null(run.World.Failure);
+        Assert.True(learner.Host.IsRunning);
+
+        int VersionInForce() => site.Cluster.Nodes[0].Server!.StateMachine.State.Class.Version.Number;
+    }
+
+    [Fact]
     public void An_interrupted_salvage_may_move_the_revision_twice()
     {
         var settings = _calm with
