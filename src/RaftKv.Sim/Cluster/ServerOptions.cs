@@ -58,4 +58,16 @@ internal static class ServerOptions
                 Memory = configuration.ClusterFaults.FullHeapEvery > TimeSpan.Zero ? new MemoryAccount(1 << 30) : null,
             },
         };
+
+    /// <summary>Lowers the limits of the port, so that a small flood reaches them.</summary>
+    public static KvServerOptions WithSmallPort(KvServerOptions options) => options with
+    {
+        Rpc = options.Rpc with
+        {
+            MaxConnections = Math.Min(options.Rpc.MaxConnections, 12),
+            // The default limits of a request need a little over 2 MiB.
+            MaxBodyBytes = 2_400_000,
+            MaxBufferedBytes = 10_000_000,
+        },
+    };
 }

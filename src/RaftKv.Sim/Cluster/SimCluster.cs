@@ -309,7 +309,8 @@ internal sealed class SimCluster
             options = new OwnOptions(_configuration, _world.Decisions.Stream(start)).Draw(options);
         }
 
-        return Configure(options with { Versions = ProtocolVersions.Supported with { Newest = machine.Protocol } });
+        options = Configure(options with { Versions = ProtocolVersions.Supported with { Newest = machine.Protocol } });
+        return _configuration.FloodEvery > TimeSpan.Zero ? ServerOptions.WithSmallPort(options) : options;
     }
 
     /// <summary>Gives each server room for another number of bytes, so that their values in memory differ.</summary>

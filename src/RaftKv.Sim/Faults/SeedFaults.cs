@@ -61,6 +61,7 @@ internal sealed class SeedFaults
             new PoorLinkFaults(world, cluster, configuration),
             new IdleStretches(world, cluster, configuration),
             new StrangerFaults(world, cluster, configuration),
+            new ConnectionFloods(world, cluster, configuration),
             upgrades,
             _stalls,
             new WaitFaults(world, cluster, configuration, clients, membership),
@@ -77,6 +78,7 @@ internal sealed class SeedFaults
     public void Begin()
     {
         SizeDisks(_configuration.ClusterFaults.SpareDiskBytes);
+        _cluster.MachineAdded += SizeNewDisk;
         _run.Inject(_injectors);
     }
 
@@ -84,7 +86,7 @@ internal sealed class SeedFaults
     public void Stop()
     {
         Array.ForEach(_injectors, injector => injector.Stop());
-        SizeDisks(spareBytes: 0);
+        FreeDisks();
         _stalls.EndAll();
     }
 
@@ -92,10 +94,18 @@ internal sealed class SeedFaults
     public void Repair()
     {
         _run.Repair(_cluster.Hosts);
-        SizeDisks(spareBytes: 0);
+        FreeDisks();
         _stalls.EndAll();
         if (_configuration is { Operations.HasCrowdedClerks: true, Storage.Limits.SessionTimeout.TotalSeconds: < 1 })
             SpeedUpDisks();
+    }
+
+    private void SizeNewDisk(Machine machine) => machine.Size.SpareBytes = _configuration.SpareBytesOfNewDisks;
+
+    private void FreeDisks()
+    {
+        _cluster.MachineAdded -= SizeNewDisk;
+        SizeDisks(spareBytes: 0);
     }
 
     private void SizeDisks(long spareBytes)

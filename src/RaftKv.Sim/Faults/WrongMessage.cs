@@ -1,8 +1,8 @@
 using Google.Protobuf;
 using RaftKv.Consensus;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
+using static RaftKv.Sim.Faults.RawFrames;
 using static RaftKv.Sim.Settings.Swarm;
 using Operation = RaftKv.Wire.Protocol.Request.Types.Operation;
 using Protocol = RaftKv.Wire.Protocol;
@@ -34,6 +34,9 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
                 new("zeros", new byte[64]), new("a request without a greeting", command),
                 new("a greeting with a wrong checksum", [.. hello[..^1], (byte)~hello[^1]]),
                 new("a vote as a client", [.. hello, .. vote], true),
+                new("a request to Raft", [.. hello, .. Framed(FrameKind.Request, ServiceId.Consensus, get)], true),
+                new("a member's message to the store", OfMember(ServiceId.KeyValue), true),
+                new("a malformed report of a member", OfMember(ServiceId.Arrivals), true),
                 new("half a request", [.. hello, .. hello, .. command[..^2]], true)),
             1 => new("a wrong greeting", [.. WrongGreeting(choose), .. command]),
             2 => new("a wrong command", [.. hello, .. WrongCommand(choose, get)], true),
@@ -43,6 +46,9 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
                 "an impossible message of a member",
                 [.. Greeting(member => member.NodeId = from), .. Addressed(Impossible(choose))], true),
         };
+
+        byte[] OfMember(ServiceId service) =>
+            [.. Greeting(member => member.NodeId = from), .. Framed(FrameKind.PeerMessage, service, [0xFF])];
 
         byte[] Addressed(Protocol.PeerMessage message)
         {
@@ -150,29 +156,5 @@ internal sealed record WrongMessage(string Name, byte[] Bytes, bool HasValidHell
 
         static Protocol.Administration Changes(IEnumerable<Protocol.MemberChange> changes) =>
             new() { Membership = new() { Changes = { changes } } };
-    }
-
-    private static byte[] Greeting(Action<Protocol.Hello> change)
-    {
-        var hello = new Protocol.Hello
-        {
-            NewestVersion = (uint)ProtocolVersions.Supported.Newest,
-            OldestVersion = (uint)ProtocolVersions.Supported.Oldest,
-            ClusterId = SimCluster.ClusterId,
-        };
-        change(hello);
-        return Framed(FrameKind.Hello, default, hello);
-    }
-
-    private static byte[] Command(Protocol.Command command) => Framed(FrameKind.Request, ServiceId.KeyValue, command);
-
-    private static byte[] Framed(FrameKind kind, ServiceId service, IMessage body) =>
-        Framed(kind, service, body.ToByteArray());
-
-    private static byte[] Framed(FrameKind kind, ServiceId service, byte[] body)
-    {
-        byte[] frame = [.. new byte[Frame.HeaderBytes], .. body];
-        Frame.Seal(frame, kind, new Route(service, GroupId.First), kind == FrameKind.Request ? 1UL : 0);
-        return frame;
     }
 }

@@ -18,6 +18,8 @@ internal static class ClusterSimplifications
         old => old with { ClusterFaults = old.ClusterFaults with { UpgradesFrom = 0 } },
         old => old with { ClusterFaults = old.ClusterFaults with { TurnsTakeTime = false } },
         old => old with { ClusterFaults = old.ClusterFaults with { SpareDiskBytes = 0 } },
+        old => old with { SpareBytesOfNewDisks = 0 },
+        old => old with { FloodEvery = default },
         Workload(old => old with { ReadProbeEvery = default }),
         Workload(old => old with { IdleEvery = default }),
         old => old with { VariesOptions = false },

@@ -52,6 +52,12 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether the seed has <see cref="Sim.Faults.StartFaults"/>.</summary>
     public bool FailsStarts { get; init; }
 
+    /// <summary>Mean time between <see cref="Sim.Faults.ConnectionFloods"/>; zero: none.</summary>
+    public TimeSpan FloodEvery { get; init; }
+
+    /// <summary>Like <see cref="ClusterFaultSettings.SpareDiskBytes"/>, for machines that come later.</summary>
+    public int SpareBytesOfNewDisks { get; init; }
+
     /// <summary>Whether a <see cref="Sim.Faults.RecoveryUnderLoad"/> follows the faults.</summary>
     public bool RecoversUnderLoad { get; init; }
 

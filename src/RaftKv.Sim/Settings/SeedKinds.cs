@@ -40,7 +40,7 @@ internal static class SeedKinds
         if (hostsClass && choices.Faults.AimsAtPairs.Contains(true))
             choices = choices with { Faults = choices.Faults with { AimsAtPairs = FaultChoices.MostSeeds } };
         var seed = (choices with { Kind = kind, HostsClass = hostsClass, TestsServers = true }).Draw(choose);
-        return DrawRestarts(seed, choose);
+        return DrawShortages(DrawRestarts(seed, choose), choose);
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>
@@ -84,6 +84,24 @@ internal static class SeedKinds
             VariesOptions = choose.Choose("own options", aimsAtLeases ? 2 : 4) == 0,
             FailsStarts = mayFailStarts && Often(choose, "errors in starts"),
             RecoversUnderLoad = seed.Operator is null && Often(choose, "recovery under load"),
+        };
+    }
+
+    /// <summary>Draws what lets a server reach its bounds: those of queues, of its port, and of a new disk.</summary>
+    private static SeedConfiguration DrawShortages(SeedConfiguration seed, IDecisions choose)
+    {
+        var hasSmallBounds = choose.Choose("small bounds", 3) == 0;
+        // The other kinds need calm servers, or must know each server that calls.
+        var mayFlood = seed.Kind is SeedKind.General or SeedKind.Members or SeedKind.Operations or SeedKind.Etcd
+            && seed.Operations is not { IsFaultFree: true };
+        var hasFloods = mayFlood && choose.Choose("floods", 8) == 0;
+        // An operator waits for a learner before the faults end.
+        var mayFillLearners = seed is { Operator: null, Directories: null };
+        return seed with
+        {
+            Sizes = hasSmallBounds ? SmallSizes.DrawBounds(seed.Sizes, choose) : seed.Sizes,
+            FloodEvery = hasFloods ? seed.Faults.Duration / 4 : default,
+            SpareBytesOfNewDisks = mayFillLearners ? choose.One(OneIn(4, 50, 500), "new disks") : 0,
         };
     }
 

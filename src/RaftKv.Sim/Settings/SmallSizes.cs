@@ -44,6 +44,26 @@ internal static class SmallSizes
         int Pick(params ReadOnlySpan<int> values) => Swarm.Pick(choose, "size", values);
     }
 
+    /// <summary>Draws the bounds at which a request is refused, or takes another path.</summary>
+    public static Sizes DrawBounds(Sizes old, IDecisions choose)
+    {
+        return old with
+        {
+            LeastLaneBytes = Pick(old.LeastLaneBytes, 1, 5_000),
+            LeastCountedResultBytes = Pick(old.LeastCountedResultBytes, 1, 1),
+            PollChannels = Pick(old.PollChannels, 1),
+            UncountedPollBytes = Pick(old.UncountedPollBytes, 1),
+            UnsentReplyBytes = Pick(old.UnsentReplyBytes, 1),
+            QueuedQueries = Pick(old.QueuedQueries, 1, 3),
+            KeptQueryResults = Pick(old.KeptQueryResults, 1),
+            QueryBatchBytes = Pick(old.QueryBatchBytes, 1),
+            WaitingQueries = Pick(old.WaitingQueries, 1),
+            KeptBackupBytes = Pick(old.KeptBackupBytes, 1, 100),
+        };
+
+        int Pick(params ReadOnlySpan<int> values) => Swarm.Pick(choose, "bound", values);
+    }
+
     /// <summary>Draws the sizes on which results depend. The oracle of the seed has to know them.</summary>
     public static Sizes DrawLimits(Sizes old, IDecisions choose) => old with
     {

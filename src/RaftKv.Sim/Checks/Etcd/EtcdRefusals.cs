@@ -29,6 +29,7 @@ internal sealed class EtcdRefusals(IReadOnlyList<Exchange> calls, SeedConfigurat
         LeaseKeepAliveRequest => false,
         DefragmentRequest when configuration.Faults.DiskErrorEvery > TimeSpan.Zero => true,
         DefragmentRequest when configuration.ClusterFaults.SpareDiskBytes > 0 => true,
+        DefragmentRequest when configuration.SpareBytesOfNewDisks > 0 && call.Member >= configuration.Nodes => true,
         SnapshotRequest when MayFallBehind(call) => true,
         WatchRequest => ShortagesDuring(call).Any(),
         _ when IsList(call) => ShortagesDuring(call).Any() || CompetesWithList(call),

@@ -132,7 +132,8 @@ internal static class Leftovers
         if (node.Rpc.Turns.Reads.Waiting != 0)
             return $"{node.Rpc.Turns.Reads.Waiting} replies that wait for a turn";
         // A stranger owns the connections that it keeps open.
-        var ofCluster = host.Connections.Where(connection => connection.RemoteAddress != StrangerFaults.HostName);
+        var ofCluster = host.Connections.Where(connection =>
+            connection.RemoteAddress is not (StrangerFaults.HostName or ConnectionFloods.HostName));
         foreach (var connections in ofCluster.GroupBy(connection => connection.RemoteHost))
         {
             if (connections.Count() > ConnectionsPerPeer)

@@ -17,6 +17,7 @@ public sealed class OwnOptionsTests
     private const string ById = "it differs by id in SpaceSettings, whose checks must know every leader's value";
     private const string BySeed = "each seed draws it, and its clients and its oracle need one value";
     private const string Tight = "seeds with tight servers lower it, and give their clients the patience for that";
+    private const string Flooded = "seeds with floods lower it; no other message reaches its lowest valid value";
 
     private static readonly Dictionary<string, string> _reasons = new()
     {
@@ -38,8 +39,8 @@ public sealed class OwnOptionsTests
         ["Rpc.MaxConnections"] = Tight,
         ["Rpc.StallTimeout"] = Tight,
         ["Rpc.IdleTimeout"] = Tight,
-        ["Rpc.MaxBodyBytes"] = "its lowest valid value is above the messages of these seeds",
-        ["Rpc.MaxBufferedBytes"] = "it always leaves room for two of the largest messages",
+        ["Rpc.MaxBodyBytes"] = Flooded,
+        ["Rpc.MaxBufferedBytes"] = Flooded,
     };
 
     [Fact]
