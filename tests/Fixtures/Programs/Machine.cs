@@ -122,6 +122,14 @@ internal static class Machine
         return isKnown;
     }
 
+    /// <summary>Sets a timer that does nothing, for a time that depends on an earlier seed.</summary>
+    public static int SetRememberedTimer()
+    {
+        using var timer = new Timer(_ => { }, null, HasRunBefore() ? 20 : 10, Timeout.Infinite);
+        Thread.Sleep(100);
+        return 0;
+    }
+
     /// <summary>Sends a value that an earlier seed has left in the framework, and prints nothing.</summary>
     public static async Task<int> SendRememberedAsync()
     {

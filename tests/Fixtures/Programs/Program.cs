@@ -42,6 +42,8 @@ internal static class Program
                 return Machine.EndTwice();
             case "sends-remembered":
                 return await Machine.SendRememberedAsync();
+            case "times-remembered":
+                return Machine.SetRememberedTimer();
             case "calls-natively":
                 return Escapes.CallNatively(args[3], int.Parse(args[4]));
             case "leaves-a-call":

@@ -50,6 +50,14 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     [ProgramFact]
+    public void Two_runs_that_differ_only_in_a_timer_show_who_has_set_it()
+    {
+        using var twice = new TwiceRunner(PrivateRuntime.Prepare(), Options("times-remembered") with { Nodes = 1 });
+        Assert.Null(twice.Run(1).Violation);
+        Assert.Matches("(?s) 1 .* timer in 20 ms.*SetRememberedTimer.* 2 .* timer in 10 ms", twice.Run(2).Violation);
+    }
+
+    [ProgramFact]
     public void Other_hosts_do_not_reach_a_server_on_localhost()
     {
         var violation = workers.Run(Options("localhost"), 1).Single().Violation;

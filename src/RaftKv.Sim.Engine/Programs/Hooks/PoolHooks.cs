@@ -78,8 +78,10 @@ internal static class PoolHooks
 
     public static bool TimerSet(object timerQueue, uint milliseconds)
     {
-        using (HookTable.Leave())
-            ProgramProcess.Current.Timers.Set(timerQueue, milliseconds);
+        using var outside = HookTable.Leave();
+        if (RunValues.AreRecorded)
+            RunValues.RecordWithCallers(ProgramProcess.Current, $"has its next timer in {milliseconds} ms");
+        ProgramProcess.Current.Timers.Set(timerQueue, milliseconds);
         return true;
     }
 
