@@ -21,8 +21,8 @@ internal static class Rules
 
     /// <summary>
     /// False for a schedule that release 0.8.0 or an earlier one has saved. There, a host has one processor, the main
-    /// method runs on the pool, threads change at fewer places, nobody waits for a static initializer, and blocking
-    /// calls ignore interrupts and the host's clock.
+    /// method runs on the pool, threads change at fewer places, nobody waits for a static initializer, blocking
+    /// calls ignore interrupts and the host's clock, and the real garbage collector clears weak references.
     /// </summary>
     public static bool AreFifth { get; set; }
 }

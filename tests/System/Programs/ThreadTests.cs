@@ -127,6 +127,24 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     }
 
     [ProgramTheory]
+    [InlineData("TargetsLiveUntilCollect")]
+    [InlineData("TargetsLiveUntilYoungCollect")]
+    [InlineData("SurvivorLivesUntilNextCollect")]
+    [InlineData("DroppedReferenceHoldsNothing")]
+    public void A_weak_reference_holds_its_target_until_the_program_collects(string name) =>
+        Assert.Null(workers.Run(Client($"Garbage {name}", FaultKinds.None), 1).Single().Violation);
+
+    [ProgramFact]
+    public void A_seed_with_a_transaction_is_the_same_with_and_without_a_garbage_collection()
+    {
+        var calm = workers.Run(Client("Garbage Transaction", FaultKinds.None), 1).Single();
+        var collected = workers.Run(Client("Garbage TransactionAndGarbage", FaultKinds.None), 1).Single();
+
+        Assert.Null(calm.Violation);
+        Assert.Equal(calm.TraceHash, collected.TraceHash);
+    }
+
+    [ProgramTheory]
     [InlineData("Deadlock", @"thread 1 waits for a lock that thread 2 holds\n.*Hangs.Transfer.*Hangs.cs:line")]
     [InlineData("GivesUpOnDeadlock", @"waits for a lock that thread \d holds\n.*Hangs.Transfer")]
     [InlineData("Initializer", "thread 2 waits for the static initializer of .*Settings, which thread 1 runs")]
