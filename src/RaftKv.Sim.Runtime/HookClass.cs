@@ -33,6 +33,7 @@ internal sealed class HookClass
         AddTable("ThreadStatics", types).CustomAttributes.Add(new CustomAttribute(threadStatic));
         Declare(InitializerSlot);
         AddEmptyMethod("GiveWay", "ThreadGivesWay");
+        AddEmptyMethod("Release", "ThreadReleases");
         AddEmptyMethod("UseCollection", "ThreadUsesCollection");
         AddEmptyMethod("Pass", "ThreadPasses", types.Int32);
         AddEmptyMethod("Poll", "ThreadPolls", types.Int32);

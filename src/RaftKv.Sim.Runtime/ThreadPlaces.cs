@@ -65,7 +65,8 @@ internal sealed class ThreadPlaces(ModuleDefinition module, TypeDefinition hooks
     /// <summary>Jumps may lead to the call or its prefix, so that instruction becomes the first of the place.</summary>
     private void InsertBefore(ILProcessor il, Instruction call, int number)
     {
-        var hook = IsIn(NamespaceOf(CalledType(call)!), Threading) ? _poll : _pass;
+        var isPoll = IsIn(NamespaceOf(CalledType(call)!), Threading) && !ThreadSwitches.IsRelease(call);
+        var hook = isPoll ? _poll : _pass;
         var first = call;
         while (first.Previous?.OpCode.OpCodeType == OpCodeType.Prefix)
             first = first.Previous;

@@ -23,6 +23,7 @@ internal static class ThreadSwitches
     public static void Add(ModuleDefinition module, TypeDefinition hooks)
     {
         var giveWay = module.ImportReference(hooks.Methods.Single(method => method.Name == "GiveWay"));
+        var release = module.ImportReference(hooks.Methods.Single(method => method.Name == "Release"));
         var useCollection = module.ImportReference(hooks.Methods.Single(method => method.Name == "UseCollection"));
         foreach (var method in module.GetTypes().SelectMany(type => type.Methods)
             // The runtime lets other threads wait until a static constructor has ended.
@@ -35,10 +36,23 @@ internal static class ThreadSwitches
             Mono.Cecil.Rocks.MethodBodyRocks.SimplifyMacros(method.Body);
             var il = method.Body.GetILProcessor();
             foreach (var place in places)
-                Insert(il, place, IsPlace(place) ? giveWay : useCollection);
+                Insert(il, place, HookOf(place));
             Mono.Cecil.Rocks.MethodBodyRocks.OptimizeMacros(method.Body);
         }
+
+        MethodReference HookOf(Instruction place)
+        {
+            if (IsCollection(place))
+                return useCollection;
+            return IsRelease(place) ? release : giveWay;
+        }
     }
+
+    /// <summary>Whether a call into <c>System.Threading</c> gives up a lock.</summary>
+    public static bool IsRelease(Instruction call) => call.Operand is MethodReference { Name: var name }
+        && (name.StartsWith("Exit", StringComparison.Ordinal)
+            || name.StartsWith("Release", StringComparison.Ordinal)
+            || name == "Dispose");
 
     /// <summary>
     /// A jump to the place skips a call that stands before it. The compiler jumps over the code that creates and stores

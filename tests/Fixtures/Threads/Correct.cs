@@ -43,6 +43,27 @@ internal static class Correct
             deadline.Token.ThrowIfCancellationRequested();
     }
 
+    /// <summary>All seeds share the framework's objects, so the next seed needs this lock, too.</summary>
+    public static bool EndsWhilePollingUnderLock()
+    {
+        var shared = StringComparer.Ordinal;
+        if (Monitor.IsEntered(shared) || !Monitor.TryEnter(shared))
+            return false;
+        Monitor.Exit(shared);
+        new Thread(Poll) { IsBackground = true }.Start();
+        Thread.Sleep(3);
+        return true;
+
+        void Poll()
+        {
+            for (var rounds = 0L; rounds >= 0;)
+            {
+                lock (shared)
+                    rounds++;
+            }
+        }
+    }
+
     /// <summary>The workers yield until the last has begun, which must not take the pool's starvation time.</summary>
     public static bool YieldingThreadsLeaveRoom()
     {

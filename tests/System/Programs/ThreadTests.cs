@@ -94,6 +94,7 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("ComputesUntilCancelled", 4)]
     [InlineData("LongLoopTakesFewThreads", 4)]
     [InlineData("ChecksTokenOften", 1)]
+    [InlineData("EndsWhilePollingUnderLock", 3)]
     [InlineData("YieldingThreadsLeaveRoom", 1)]
     [InlineData("StarvedPoolGrows", 1)]
     [InlineData("NewThreadHasOwnStatics", 2)]

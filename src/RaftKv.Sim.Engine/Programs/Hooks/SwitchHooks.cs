@@ -15,6 +15,12 @@ internal static class SwitchHooks
         ProgramProcess.Current.Preemption?.AtLock();
     }
 
+    /// <summary>
+    /// Called before the release of a lock. This is no poll, because a poll throws if its process has ended. A lock on
+    /// an object of the framework would then stay taken in all later seeds.
+    /// </summary>
+    public static void ThreadReleases() => ProgramProcess.Current.Preemption?.AtLock();
+
     /// <summary>Each call of a concurrent collection is atomic, but two in a row are not.</summary>
     public static void ThreadUsesCollection()
     {
