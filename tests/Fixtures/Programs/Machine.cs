@@ -2,11 +2,13 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Net;
+using System.Net.Mail;
 using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Reflection;
 using System.Reflection.Emit;
 using System.Runtime.InteropServices;
+using System.Transactions;
 
 namespace RaftKv.Programs;
 
@@ -120,6 +122,25 @@ internal static class Machine
         var isKnown = string.IsInterned(mark) is not null;
         _ = string.Intern(mark);
         return isKnown;
+    }
+
+    /// <summary>Prints the name of a transaction, and a mail with the boundary between its parts.</summary>
+    public static int PrintIdentifiers()
+    {
+        using var transaction = new CommittableTransaction();
+        Console.WriteLine(transaction.TransactionInformation.LocalIdentifier);
+
+        var outbox = Directory.CreateDirectory("/data/outbox").FullName;
+        using var mail = new MailMessage("shop@shop.test", "customer@shop.test");
+        mail.Attachments.Add(Attachment.CreateAttachmentFromString("one book", "invoice"));
+        using var sender = new SmtpClient
+        {
+            DeliveryMethod = SmtpDeliveryMethod.SpecifiedPickupDirectory,
+            PickupDirectoryLocation = outbox,
+        };
+        sender.Send(mail);
+        Console.WriteLine(File.ReadAllText(Directory.GetFiles(outbox).Single()));
+        return 0;
     }
 
     /// <summary>Sets a timer that does nothing, for a time that depends on an earlier seed.</summary>

@@ -44,6 +44,8 @@ internal static class Program
                 return await Machine.SendRememberedAsync();
             case "times-remembered":
                 return Machine.SetRememberedTimer();
+            case "identifiers":
+                return Machine.PrintIdentifiers();
             case "calls-natively":
                 return Escapes.CallNatively(args[3], int.Parse(args[4]));
             case "leaves-a-call":

@@ -58,6 +58,18 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     [ProgramFact]
+    public void Identifiers_of_transactions_and_mails_do_not_depend_on_earlier_seeds()
+    {
+        var options = Options("identifiers");
+
+        var first = workers.Trace(options, seeds: 1).Single();
+        var second = workers.Trace(options, seeds: 1).Single();
+
+        Assert.Null(first.Violation);
+        Assert.Equal(first.Lines(TraceKind.Output), second.Lines(TraceKind.Output));
+    }
+
+    [ProgramFact]
     public void Other_hosts_do_not_reach_a_server_on_localhost()
     {
         var violation = workers.Run(Options("localhost"), 1).Single().Violation;

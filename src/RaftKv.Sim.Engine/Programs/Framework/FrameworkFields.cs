@@ -65,6 +65,16 @@ internal static class FrameworkFields
         ("System.UriParser, System.Private.Uri", ""),
     ];
 
+    /// <summary>
+    /// The sources of identifiers that a program can see or send, if <see cref="Rules.AreFifth"/>. Shared ones would be
+    /// drawn only in a worker's first seed, and count on in the next.
+    /// </summary>
+    private static readonly (string Type, string Fields)[] _identifiers =
+    [
+        ("System.Net.Mime.MimeMultiPart, System.Net.Mail", "s_boundary"),
+        ("System.Transactions.InternalTransaction, System.Transactions.Local", "s_instanceIdentifier _nextHash"),
+    ];
+
     /// <summary>The types whose static fields are listed.</summary>
     public static IEnumerable<Type> Types => _holders.Select(holder => Type.GetType(holder.Type)).OfType<Type>();
 
@@ -77,9 +87,10 @@ internal static class FrameworkFields
         (meters as List<Meter>)?.RemoveAll(meter => meter.Name == "System.Runtime");
         var instruments = meters.SelectMany(meter => ListOf<Instrument>(typeof(Meter), meter, "_instruments"));
         var sources = ListOf<ActivitySource>(typeof(ActivitySource), null, "s_activeSources");
+        var holders = Rules.AreFifth ? _holders.Concat(_identifiers) : _holders;
         return
         [
-            .. _holders.SelectMany(StaticsOf).Select(field => (field, default(object))),
+            .. holders.SelectMany(StaticsOf).Select(field => (field, default(object))),
             .. Of([AppDomain.CurrentDomain], "ProcessExit", "DomainUnload"),
             .. Of(AssemblyLoadContext.All, "_resolving", "_resolvingUnmanagedDll", "_unloading"),
             .. Of([DiagnosticListener.AllListeners], "_subscriptions"),
