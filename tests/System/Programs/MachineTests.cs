@@ -50,6 +50,26 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
     }
 
     [ProgramFact]
+    public void Two_runs_that_differ_only_in_a_timer_show_who_has_set_it()
+    {
+        using var twice = new TwiceRunner(PrivateRuntime.Prepare(), Options("times-remembered") with { Nodes = 1 });
+        Assert.Null(twice.Run(1).Violation);
+        Assert.Matches("(?s) 1 .* timer in 20 ms.*SetRememberedTimer.* 2 .* timer in 10 ms", twice.Run(2).Violation);
+    }
+
+    [ProgramFact]
+    public void Identifiers_of_transactions_and_mails_do_not_depend_on_earlier_seeds()
+    {
+        var options = Options("identifiers");
+
+        var first = workers.Trace(options, seeds: 1).Single();
+        var second = workers.Trace(options, seeds: 1).Single();
+
+        Assert.Null(first.Violation);
+        Assert.Equal(first.Lines(TraceKind.Output), second.Lines(TraceKind.Output));
+    }
+
+    [ProgramFact]
     public void Other_hosts_do_not_reach_a_server_on_localhost()
     {
         var violation = workers.Run(Options("localhost"), 1).Single().Violation;

@@ -94,6 +94,7 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("ComputesUntilCancelled", 4)]
     [InlineData("LongLoopTakesFewThreads", 4)]
     [InlineData("ChecksTokenOften", 1)]
+    [InlineData("EndsWhilePollingUnderLock", 3)]
     [InlineData("YieldingThreadsLeaveRoom", 1)]
     [InlineData("StarvedPoolGrows", 1)]
     [InlineData("NewThreadHasOwnStatics", 2)]
@@ -124,6 +125,24 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
 
         Assert.Null(runs[0].Violation);
         Assert.Equal(runs[0].TraceHash, runs[1].TraceHash);
+    }
+
+    [ProgramTheory]
+    [InlineData("TargetsLiveUntilCollect")]
+    [InlineData("TargetsLiveUntilYoungCollect")]
+    [InlineData("SurvivorLivesUntilNextCollect")]
+    [InlineData("DroppedReferenceHoldsNothing")]
+    public void A_weak_reference_holds_its_target_until_the_program_collects(string name) =>
+        Assert.Null(workers.Run(Client($"Garbage {name}", FaultKinds.None), 1).Single().Violation);
+
+    [ProgramFact]
+    public void A_seed_with_a_transaction_is_the_same_with_and_without_a_garbage_collection()
+    {
+        var calm = workers.Run(Client("Garbage Transaction", FaultKinds.None), 1).Single();
+        var collected = workers.Run(Client("Garbage TransactionAndGarbage", FaultKinds.None), 1).Single();
+
+        Assert.Null(calm.Violation);
+        Assert.Equal(calm.TraceHash, collected.TraceHash);
     }
 
     [ProgramTheory]
