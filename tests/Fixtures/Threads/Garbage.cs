@@ -31,6 +31,15 @@ internal static class Garbage
         return !table.Any();
     }
 
+    /// <summary>Nobody touches the pages of these 3 GiB, so they take little real memory.</summary>
+    public static bool LargeWeakCacheShrinks()
+    {
+        var cache = Enumerable.Range(0, 48)
+            .Select(_ => new WeakReference(GC.AllocateUninitializedArray<byte>(64 << 20)))
+            .ToList();
+        return cache.Exists(entry => !entry.IsAlive);
+    }
+
     /// <summary>The framework's timer for time-outs ticks until the collector has taken the last transaction.</summary>
     public static void Transaction() => CommitAndThen(() => { });
 
