@@ -61,7 +61,7 @@ internal static class SmallSizes
             KeptBackupBytes = Pick(old.KeptBackupBytes, 1, 100),
         };
 
-        int Pick(params ReadOnlySpan<int> values) => Swarm.Pick(choose, "bound", values);
+        int Pick(params ReadOnlySpan<int> values) => Swarm.Pick(choose, "size", values);
     }
 
     /// <summary>Draws the sizes on which results depend. The oracle of the seed has to know them.</summary>

@@ -69,6 +69,7 @@ internal static class Leftovers
             (store.Awaited.Count, "views that wait for a write"),
             (watches, "watches"),
             (server.Class?.Waiters.Count ?? 0, "queries that wait"),
+            (server.Class?.OpenQueries ?? 0, "queries without a result"),
             (server.Replica.Proposals.Count, "proposals that wait"),
             (server.Replica.Raft.LastIndex - server.Replica.Raft.DurableIndex, "entries that wait for its disk"),
             (server.Replica.WaitingReads, "reads that wait"),

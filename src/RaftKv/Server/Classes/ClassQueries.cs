@@ -39,6 +39,9 @@ internal sealed class ClassQueries(
 
     public ClassWaiters Waiters => field ??= new(replica, machine, gate, referral, time, pause, RunSharedAsync);
 
+    /// <summary>The number of queries that have no result yet.</summary>
+    public int OpenCount => _open.Count;
+
     private ClassState State => machine.State.Class;
 
     /// <summary>How long a client may take to ask again.</summary>

@@ -68,6 +68,8 @@ internal sealed class ClassServer : IDisposable
 
     public ClassWaiters Waiters => _queries.Waiters;
 
+    public int OpenQueries => _queries.OpenCount;
+
     /// <inheritdoc cref="IReplicaOwner.IsWorkerBusy"/>
     public bool IsWorkerBusy => State.Object.Worker.IsBusy;
 
