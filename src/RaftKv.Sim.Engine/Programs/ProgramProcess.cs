@@ -95,7 +95,6 @@ internal sealed class ProgramProcess
     public ProcessPool Pool { get; }
     public TypeInitializers Initializers { get; }
     public FaultedTasks FaultedTasks { get; }
-    public WeakTargets WeakTargets { get; } = new();
     public StartWatch Start { get; }
     public IDecisions Entropy { get; }
     public SimTime Clock => Host.Node.Time;
@@ -297,7 +296,6 @@ internal sealed class ProgramProcess
     {
         while (_blocked.Count > 0)
             Carriers.Finish(_blocked[^1]);
-        WeakTargets.Release();
     }
 
     private static object NewTimerQueue(int index)

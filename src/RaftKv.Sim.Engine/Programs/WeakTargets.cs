@@ -1,60 +1,77 @@
-using System.Runtime;
 using System.Runtime.CompilerServices;
 
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// Keeps the targets of a process's weak references alive until the process asks for a garbage collection. The real
-/// collector would clear them at another moment in each run. The framework depends on that moment, too: it stops the
-/// timer of <c>System.Transactions</c>, and closes the connections of <c>IHttpClientFactory</c>.
+/// Keeps the targets of weak references alive until a program asks for a garbage collection. The real collector would
+/// clear them at another moment in each run. The framework depends on that moment, too: it stops the timer of
+/// <c>System.Transactions</c>, and closes the connections of <c>IHttpClientFactory</c>.
 /// </summary>
-internal sealed class WeakTargets
+internal static class WeakTargets
 {
     /// <summary>A weak cache must not fill the machine. Beyond this heap, that matters more than repeating.</summary>
-    private const long LeastLimitBytes = 2L << 30;
+    private const long LargeHeapBytes = 2L << 30;
 
     /// <summary>
-    /// Each handle holds a target for as long as its weak reference is reachable. A <c>ConditionalWeakTable</c> would
-    /// give the references hash codes, which a program can see.
+    /// The targets by the handles of their references. The runtime reuses the handle of a dead reference, which frees
+    /// its target. With a <c>ConditionalWeakTable</c>, a chain of references would make each collection quadratic.
     /// </summary>
-    private readonly List<DependentHandle> _handles = [];
-    private long _limitBytes = LeastLimitBytes;
+    private static readonly Dictionary<nint, object?> _targets = [];
 
-    public void Hold(object reference, object? target)
+    /// <summary>A new reference gets its handle only after the hook, so it enters the table at the next call.</summary>
+    private static (object? Reference, object? Target) _newest;
+    private static long? _limitBytes;
+
+    public static void Hold(object reference, object? target)
     {
+        EnterNewest();
+        _limitBytes ??= LeastLimit();
         if (GC.GetTotalMemory(forceFullCollection: false) > _limitBytes)
             Collect();
-        Add(reference, target);
+        _newest = (reference, target);
     }
 
     /// <summary>Collects all generations, because the generation of an object differs between runs.</summary>
-    public void Collect()
+    public static void Collect()
     {
-        var pairs = _handles.ConvertAll(Weaken);
-        Release();
+        var weakened = Weaken();
         GC.Collect();
-        foreach (var (reference, target) in pairs)
-            Add(reference.Target, target.Target);
-        _limitBytes = Math.Max(LeastLimitBytes, 2 * GC.GetTotalMemory(forceFullCollection: false));
+        foreach (var (handle, reference) in weakened)
+        {
+            if (reference.Target is { } survivor)
+                _targets.Add(handle, survivor);
+        }
+
+        _limitBytes = Math.Max(LeastLimit(), 2 * GC.GetTotalMemory(forceFullCollection: false));
     }
 
-    public void Release()
+    public static void Release()
     {
-        _handles.ForEach(handle => handle.Dispose());
-        _handles.Clear();
+        _targets.Clear();
+        _newest = default;
+        _limitBytes = null;
     }
 
-    private void Add(object? reference, object? target)
+    private static long LeastLimit() => Math.Min(LargeHeapBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2);
+
+    private static void EnterNewest()
     {
-        if (reference is not null && target is not null)
-            _handles.Add(new DependentHandle(reference, target));
+        // The runtime, too, relies on the equal layout of WeakReference and WeakReference<T>.
+        if (_newest.Reference is { } reference)
+            _targets[HandleOf(Unsafe.As<WeakReference>(reference))] = _newest.Target;
+        _newest = default;
     }
 
     /// <summary>Not inlined, so that no target stays on the stack during the collection.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static (WeakReference Reference, WeakReference Target) Weaken(DependentHandle handle)
+    private static List<(nint Handle, WeakReference Reference)> Weaken()
     {
-        var (reference, target) = handle.TargetAndDependent;
-        return (new WeakReference(reference), new WeakReference(target));
+        EnterNewest();
+        var weakened = _targets.Select(entry => (entry.Key, new WeakReference(entry.Value))).ToList();
+        _targets.Clear();
+        return weakened;
     }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_taggedHandle")]
+    private static extern ref nint HandleOf(WeakReference reference);
 }

@@ -24,11 +24,28 @@ internal static class Garbage
     }
 
     /// <summary>Kestrel has a weak reference for each connection, and a long seed must not keep them all.</summary>
-    public static bool DroppedReferenceHoldsNothing()
+    public static bool DroppedReferencesDoNotPileUp()
     {
-        var table = TableWithDroppedKey();
+        const int PerRound = 1000;
+        ConditionalWeakTable<object, object?> targets = [];
+        for (var round = 0; round < 10; round++)
+        {
+            for (var made = 0; made < PerRound; made++)
+                _ = new WeakReference(NewKeyOf(targets));
+            ProvokeCollector();
+        }
+
+        return targets.Count() < 3 * PerRound;
+    }
+
+    public static bool ReplacedTargetsAreFree()
+    {
+        ConditionalWeakTable<object, object?> targets = [];
+        var reference = new WeakReference<object?>(null);
+        for (var round = 0; round < 1000; round++)
+            reference.SetTarget(NewKeyOf(targets));
         ProvokeCollector();
-        return !table.Any();
+        return targets.Count() < 10 && reference.TryGetTarget(out _);
     }
 
     /// <summary>Nobody touches the pages of these 3 GiB, so they take little real memory.</summary>
@@ -93,12 +110,11 @@ internal static class Garbage
 
     /// <summary>The simulator leaves the keys of such a table to the real collector.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static ConditionalWeakTable<object, object?> TableWithDroppedKey()
+    private static object NewKeyOf(ConditionalWeakTable<object, object?> table)
     {
-        var reference = KeepNewObject();
-        ConditionalWeakTable<object, object?> table = new() { { reference.Target!, null } };
-        _kept = null;
-        return table;
+        var key = new object();
+        table.Add(key, null);
+        return key;
     }
 
     /// <summary>Allocates until a full collection has taken a large array, which no smaller collection does.</summary>

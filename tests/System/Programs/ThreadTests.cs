@@ -131,7 +131,8 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("TargetsLiveUntilCollect")]
     [InlineData("TargetsLiveUntilYoungCollect")]
     [InlineData("SurvivorLivesUntilNextCollect")]
-    [InlineData("DroppedReferenceHoldsNothing")]
+    [InlineData("DroppedReferencesDoNotPileUp")]
+    [InlineData("ReplacedTargetsAreFree")]
     [InlineData("LargeWeakCacheShrinks")]
     public void A_weak_reference_holds_its_target_until_the_program_collects(string name) =>
         Assert.Null(workers.Run(Client($"Garbage {name}", FaultKinds.None), 1).Single().Violation);

@@ -10,13 +10,13 @@ internal static class CollectorHooks
     {
         using var outside = HookTable.Leave();
         if (Rules.AreFifth)
-            ProgramProcess.Current.WeakTargets.Hold(reference, target);
+            WeakTargets.Hold(reference, target);
     }
 
     public static void Collect()
     {
         using (HookTable.Leave())
-            ProgramProcess.Current.WeakTargets.Collect();
+            WeakTargets.Collect();
     }
 
     /// <summary>Called before the runtime's own method, which checks the arguments.</summary>
