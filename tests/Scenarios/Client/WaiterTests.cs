@@ -1,6 +1,5 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Rpc;
 using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Cluster;
 using Xunit;
