@@ -81,6 +81,7 @@ internal sealed class PromiseFile
         catch (IOException failure) when (DiskFullException.IsCauseOf(failure))
         {
             // The node works without it: reads take a round, or the next start waits longer.
+            await _file.DiscardUnfinishedAsync(_disk);
         }
     }
 }

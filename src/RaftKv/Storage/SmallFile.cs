@@ -58,4 +58,17 @@ internal sealed class SmallFile(string name, byte[] magic, FormatVersions versio
         await disk.RenameAsync(name + TemporaryFiles.Suffix, name);
         await disk.FlushDirectoryAsync();
     }
+
+    /// <summary>Deletes what a write has left on a full disk.</summary>
+    public async Task DiscardUnfinishedAsync(IDisk disk)
+    {
+        try
+        {
+            await disk.DeleteAsync(name + TemporaryFiles.Suffix);
+        }
+        catch (IOException failure) when (DiskFullException.IsCauseOf(failure))
+        {
+            // Some file systems need room for a deletion, too. The next start deletes the file.
+        }
+    }
 }

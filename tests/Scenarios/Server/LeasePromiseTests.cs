@@ -80,12 +80,13 @@ public sealed class LeasePromiseTests
     });
 
     [Fact]
-    public void A_full_disk_gives_no_promise() => Rig.Run(async rig =>
+    public void A_full_disk_gives_no_promise_and_keeps_no_file() => Rig.Run(async rig =>
     {
         var file = await PromiseFile.OpenAsync(rig.Platform.Disk, []);
         rig.Host.DiskFaults.CapacityBytes = 0;
 
         Assert.Equal(TimeSpan.Zero, (await file.RaiseAsync(_short)).Durable);
+        Assert.Empty(await rig.Platform.Disk.ListAsync());
     });
 
     private static KvServerOptions Leased(KvServerOptions options, TimeSpan timeout)
