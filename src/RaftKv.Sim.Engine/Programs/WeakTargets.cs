@@ -13,18 +13,21 @@ internal static class WeakTargets
     private const long LargeHeapBytes = 2L << 30;
 
     /// <summary>
-    /// The targets by the handles of their references. The runtime reuses the handle of a dead reference, which frees
-    /// its target. With a <c>ConditionalWeakTable</c>, a chain of references would make each collection quadratic.
+    /// The targets by the handles of their references. With a <c>ConditionalWeakTable</c>, a chain of references would
+    /// make each collection quadratic.
     /// </summary>
-    private static readonly Dictionary<nint, object?> _targets = [];
+    private static readonly Dictionary<nint, (WeakReference Owner, object? Target)> _targets = [];
 
     /// <summary>A new reference gets its handle only after the hook, so it enters the table at the next call.</summary>
     private static (object? Reference, object? Target) _newest;
     private static long? _limitBytes;
+    private static int _countAfterPruning;
 
     public static void Hold(object reference, object? target)
     {
         EnterNewest();
+        if (_targets.Count > 2 * _countAfterPruning)
+            Prune();
         _limitBytes ??= LeastLimit();
         if (GC.GetTotalMemory(forceFullCollection: false) > _limitBytes)
             Collect();
@@ -36,10 +39,10 @@ internal static class WeakTargets
     {
         var weakened = Weaken();
         GC.Collect();
-        foreach (var (handle, reference) in weakened)
+        foreach (var (handle, owner, target) in weakened)
         {
-            if (reference.Target is { } survivor)
-                _targets.Add(handle, survivor);
+            if (target.Target is { } survivor)
+                _targets.Add(handle, (owner, survivor));
         }
 
         _limitBytes = Math.Max(LeastLimit(), 2 * GC.GetTotalMemory(forceFullCollection: false));
@@ -50,6 +53,7 @@ internal static class WeakTargets
         _targets.Clear();
         _newest = default;
         _limitBytes = null;
+        _countAfterPruning = 0;
     }
 
     private static long LeastLimit() => Math.Min(LargeHeapBytes, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 2);
@@ -58,16 +62,32 @@ internal static class WeakTargets
     {
         // The runtime, too, relies on the equal layout of WeakReference and WeakReference<T>.
         if (_newest.Reference is { } reference)
-            _targets[HandleOf(Unsafe.As<WeakReference>(reference))] = _newest.Target;
+            _targets[HandleOf(Unsafe.As<WeakReference>(reference))] = (new WeakReference(reference), _newest.Target);
         _newest = default;
+    }
+
+    /// <summary>Frees the targets of references that are garbage themselves, so that no program can ask them.</summary>
+    private static void Prune()
+    {
+        foreach (var (handle, entry) in _targets)
+        {
+            if (!entry.Owner.IsAlive)
+                _targets.Remove(handle);
+        }
+
+        // An enumeration also visits the free slots.
+        _targets.TrimExcess();
+        _countAfterPruning = _targets.Count;
     }
 
     /// <summary>Not inlined, so that no target stays on the stack during the collection.</summary>
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private static List<(nint Handle, WeakReference Reference)> Weaken()
+    private static List<(nint Handle, WeakReference Owner, WeakReference Target)> Weaken()
     {
         EnterNewest();
-        var weakened = _targets.Select(entry => (entry.Key, new WeakReference(entry.Value))).ToList();
+        var weakened = _targets
+            .Select(entry => (entry.Key, entry.Value.Owner, new WeakReference(entry.Value.Target)))
+            .ToList();
         _targets.Clear();
         return weakened;
     }
