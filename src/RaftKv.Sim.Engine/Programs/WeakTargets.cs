@@ -66,7 +66,7 @@ internal static class WeakTargets
         _newest = default;
     }
 
-    /// <summary>Frees the targets of references that are garbage themselves, so that no program can ask them.</summary>
+    /// <summary>Frees the targets of references that are garbage themselves. No program can notice that.</summary>
     private static void Prune()
     {
         foreach (var (handle, entry) in _targets)
