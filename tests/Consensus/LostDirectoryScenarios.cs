@@ -90,6 +90,27 @@ public sealed class LostDirectoryScenarios
         Assert.Equal(LogIndex.Zero, cluster[1].Raft.Followers[^1].Match);
     }
 
+    /// <summary>The snapshot is older than the promotion, so only the leader knows that this is a voter.</summary>
+    [Fact]
+    public void A_server_without_data_reports_a_leader_only_while_that_sends_it_a_snapshot()
+    {
+        var blank = new TestServer(4, 0);
+        var term = new Term(1);
+        var snapshot = new SnapshotId(new LogIndex(10), term);
+        var chunk = new InstallSnapshot(snapshot, 0, 100, new byte[10], Voters(3));
+
+        blank.Receive(new Message(Id(1), Id(4), term, 1, chunk));
+        Heartbeat(snapshot.Index);
+        Assert.True(blank.Raft.ReportsLeader);
+        Assert.False(blank.Raft.HasLeaderAndData);
+
+        Heartbeat(snapshot.Index + 2);
+        Assert.False(blank.Raft.ReportsLeader);
+
+        void Heartbeat(LogIndex last) =>
+            blank.Receive(new Message(Id(1), Id(4), term, 2, new AppendEntries(last, term, last, default)));
+    }
+
     private static TestCluster WithLearner()
     {
         var cluster = TestCluster.Founded(size: 3, spare: 1);

@@ -69,7 +69,7 @@ internal sealed class MaintenanceService(
             IsLearner = raft.Configuration.Find(raft.Id) is { Role: MemberRole.Learner },
             Errors =
             {
-                raft.HasLeaderAndData ? Array.Empty<string>() : [EtcdException.NoLeader().Message],
+                raft.ReportsLeader ? Array.Empty<string>() : [EtcdException.NoLeader().Message],
                 AlarmService.Describe(store.StateMachine),
             },
         };

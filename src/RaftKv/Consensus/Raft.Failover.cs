@@ -24,6 +24,12 @@ public sealed partial class Raft
     /// </summary>
     internal bool HasLeaderAndData => Leader != NodeId.None && !IsBlank;
 
+    /// <summary>
+    /// Whether this server has a leader, as monitoring sees it: one that sends it data. A new member has such a leader
+    /// while it receives its first snapshot. A voter without data has none, so it raises an alert.
+    /// </summary>
+    internal bool ReportsLeader => Leader != NodeId.None && (!IsBlank || _incomingSnapshot != LogIndex.Zero);
+
     /// <summary>Whether a request can count on a leader, now or after a failover or a hand-over.</summary>
     internal bool ExpectsLeader => HasLeaderAndData || AwaitsLeader;
 

@@ -22,6 +22,9 @@ public sealed partial class Raft
         var append = message.AppendEntries;
         if (append.TakesNoLease)
             FollowWithoutLease();
+        // During a transfer, the leader's heartbeats name the snapshot.
+        if (append.PrevIndex != _incomingSnapshot)
+            _incomingSnapshot = LogIndex.Zero;
         // The leader's log contains every entry that is committed here, even if this log no longer does.
         if (append.PrevIndex > CommitIndex && !Log.Contains(append.PrevIndex, append.PrevTerm))
         {

@@ -3,6 +3,9 @@ namespace RaftKv.Consensus;
 // Snapshots: paper §7.
 public sealed partial class Raft
 {
+    /// <summary>The index of the snapshot that the leader is sending to this server, or zero.</summary>
+    private LogIndex _incomingSnapshot;
+
     /// <summary>
     /// The index of the oldest snapshot that this leader is sending to a follower; <see langword="null"/> if there is
     /// none. Followers that do not answer are ignored, so that the log does not grow for them.
@@ -130,6 +133,7 @@ public sealed partial class Raft
         // A voter always has a configuration. This one has lost its disk, and a snapshot does not bring back its votes.
         if (IsBlank && message.InstallSnapshot.Configuration?.IsVoter(Id) == true)
             return;
+        _incomingSnapshot = snapshot.Index;
         if (snapshot.Index <= CommitIndex)
             ReplyInstalled(message);
         else

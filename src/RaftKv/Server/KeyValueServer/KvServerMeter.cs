@@ -70,7 +70,7 @@ public sealed class KvServerMeter : IDisposable
     private void AddElections()
     {
         var raft = _server.Replica.Raft;
-        Gauge("etcd_server_has_leader", "Whether this node knows a leader.", () => raft.HasLeaderAndData ? 1 : 0);
+        Gauge("etcd_server_has_leader", "Whether this node knows a leader.", () => raft.ReportsLeader ? 1 : 0);
         Gauge("etcd_server_is_leader", "Whether this node leads.", () => raft.Role == Role.Leader ? 1 : 0);
         Gauge(
             "etcd_server_is_learner", "Whether this node has no vote.",
