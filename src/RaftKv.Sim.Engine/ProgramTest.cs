@@ -20,7 +20,7 @@ public sealed class ProgramTest
 
     private int Jobs { get; init; } = Environment.ProcessorCount;
 
-    private Action<string> Progress { get; init; } = ParallelSeeds.WriteToTerminal;
+    private Action<string> Progress { get; init; } = UserTerminal.WriteLine;
 
     /// <summary>Tests the program that has a certain type, such as its class <c>Program</c>.</summary>
     /// <typeparam name="TProgram">Any type of the program.</typeparam>

@@ -41,6 +41,9 @@ public abstract class Scenario
     /// <summary>Whether simulated code has threads of its own, which it may block.</summary>
     internal virtual bool HasThreads => false;
 
+    /// <summary>Whether <see cref="Command"/> can repeat a run from its seed alone, without a file.</summary>
+    internal virtual bool ReplaysBySeed => true;
+
     /// <summary>The word before the number of a run, in messages and in the names of files.</summary>
     internal virtual string RunWord => "seed";
 

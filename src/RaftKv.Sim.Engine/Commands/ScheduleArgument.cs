@@ -50,6 +50,8 @@ internal static class ScheduleArgument
             return;
         output.WriteLine($"The file records a violation of '{schedule.RecordedViolation}'. "
             + "The code has changed since then, or another build wrote the file.");
+        output.WriteLine("If an older release wrote it, the simulator may be the cause: its corrections apply to old "
+            + "schedules, too. That release still replays the failure.");
         output.WriteLine("This pass does not show that the bug is fixed: after any change of a program, the saved "
             + "faults hit other moments. Check a fix with a sweep of many seeds.");
     }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using RaftKv.Sim.Programs;
 
 namespace RaftKv.Sim.Commands;
 

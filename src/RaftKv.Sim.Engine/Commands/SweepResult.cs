@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using RaftKv.Sim.Programs;
 
 namespace RaftKv.Sim.Commands;
 

@@ -19,7 +19,7 @@ internal static class FirstScheduleFormat
     {
         if (!file.Remove("configuration", out var node) || node is not JsonObject flat)
             throw new JsonException("It has no configuration.");
-        var programs = file["programs"].Deserialize<ProgramOptions>(ScheduleFile.Json);
+        var programs = file["programs"].Deserialize<ProgramOptions>(ScheduleJson.Options);
         if (file["programs"] is JsonObject options)
             (options["date"], options["hasFirstRules"]) = ("2000-01-01T00:00:00Z", true);
         if (flat.Remove("electionTimeout", out var timeScale))

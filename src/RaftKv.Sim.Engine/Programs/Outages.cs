@@ -19,6 +19,6 @@ internal static class Outages
             or DbException { IsTransient: true }
             or (IOException and not (FileNotFoundException or DirectoryNotFoundException))
             or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError }
-        || (Rules.AreThird && _ofPackages.Contains(problem.GetType().FullName))
+        || (Behaviours.Current.ExcusesOutages && _ofPackages.Contains(problem.GetType().FullName))
         || (problem.InnerException is { } cause && Explain(cause));
 }

@@ -32,7 +32,7 @@ internal sealed class ProgramProcess
     private readonly List<Carrier> _blocked = [];
     private readonly object?[] _statics = HookTable.NewStatics();
     private readonly FrameworkStatics _frameworkStatics;
-    private readonly PendingLookups? _lookups = Rules.AreFirst ? null : new();
+    private readonly PendingLookups? _lookups = Behaviours.Current.IsolatesFramework ? new() : null;
     private readonly SendOrPostCallback _runItem;
     private readonly Action<object?> _runItemInside;
     private long _nextItemTicks = long.MinValue;
@@ -53,7 +53,7 @@ internal sealed class ProgramProcess
         Signals = new ProcessSignals(this);
         Start = new StartWatch(Scheduler);
         FailedStart = host.JudgesFailedStarts ? new FailedStart(this) : null;
-        _frameworkStatics = host.SharedStatics ?? new FrameworkStatics();
+        _frameworkStatics = host.Context.SharedStatics ?? new FrameworkStatics();
         Threads = new ProcessThreads(this);
         Pool = new ProcessPool(this, RunItem);
         Initializers = new TypeInitializers(this, _statics);
@@ -101,7 +101,7 @@ internal sealed class ProgramProcess
     public Scheduler Scheduler => Host.World.Scheduler;
 
     /// <summary>The clock by which the program's time-outs end, in ticks of 100 ns.</summary>
-    public long NowTicks => Rules.AreFifth ? Clock.ElapsedTicks : Scheduler.NowTicks;
+    public long NowTicks => Behaviours.Current.WaitsFollowHostClock ? Clock.ElapsedTicks : Scheduler.NowTicks;
 
     /// <summary>Null in a seed without the fault <c>threads</c>.</summary>
     public Preemption? Preemption { get; }
@@ -313,7 +313,7 @@ internal sealed class ProgramProcess
     /// <summary>Timers do not queue behind busy threads, which may compute until a timer cancels them.</summary>
     private void OfferItem(object? item)
     {
-        if (Rules.AreFifth && item?.GetType() != _timerQueue)
+        if (Behaviours.Current.LimitsPool && item?.GetType() != _timerQueue)
             Pool.RunOrQueue(item);
         else
             RunItem(item);

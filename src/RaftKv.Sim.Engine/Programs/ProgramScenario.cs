@@ -28,10 +28,12 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
     {
         Mode = settings.Faults.Delivery,
         Conditions = new LinkConditions { Break = settings.Faults.Break },
-        IsLikeLinux = options.HasThirdRules && settings.Faults.Delivery != DeliveryMode.Adversarial,
+        IsLikeLinux = options.Behaviours.HasLinuxTcp && settings.Faults.Delivery != DeliveryMode.Adversarial,
     };
 
     internal override bool HasThreads => true;
+
+    internal override bool ReplaysBySeed => false;
 
     /// <summary>Only calm seeds judge the requests of a deployment, so each hundred begins with some.</summary>
     internal override Schedule ScheduleOf(ulong seed)
@@ -50,7 +52,7 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
     protected override ScenarioSettings Draw(IDecisions choose)
     {
         var faults = FaultSettings.Draw(choose, options.Faults) with { Duration = options.Duration };
-        if (options.HasThirdRules)
+        if (options.Behaviours.StallsMessages)
             faults = MessageStalls.MakeRoom(faults, choose);
         return new() { Faults = StopFaults.AddTo(faults, options.Faults, choose) };
     }

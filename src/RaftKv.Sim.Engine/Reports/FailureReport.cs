@@ -1,7 +1,6 @@
 using System.Globalization;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Minimizing;
-using RaftKv.Sim.Programs;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 
@@ -199,7 +198,7 @@ internal static class FailureReport
         yield return string.Create(
             CultureInfo.InvariantCulture, $"{program} debug {path} --at {halfway:F3}    # stop in it and look around");
         // On the command line, a bare seed never stands for compiled programs.
-        if (original.Scenario is not ProgramScenario && original == original.Scenario.ScheduleOf(original.Seed))
+        if (original.Scenario.ReplaysBySeed && original == original.Scenario.ScheduleOf(original.Seed))
             yield return string.Create(
                 CultureInfo.InvariantCulture, $"{program} replay {original.Seed} --trace    # the unchanged seed");
     }

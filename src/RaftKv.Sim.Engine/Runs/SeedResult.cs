@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
 using RaftKv.Linearizability;
-using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -85,7 +84,7 @@ internal sealed record SeedResult
 
     public bool HasDeploymentBegun { get; init; }
 
-    /// <inheritdoc cref="RequestWatch.Kinds"/>
+    /// <inheritdoc cref="Programs.RequestWatch.Kinds"/>
     public IReadOnlyList<string> FailedRequests { get; init; } = [];
 
     /// <summary>The trace, if it was recorded.</summary>

@@ -1,6 +1,4 @@
 using System.Runtime.ExceptionServices;
-using RaftKv.Sim.Commands;
-using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
 using RaftKv.Sim.World;
 
@@ -9,7 +7,7 @@ namespace RaftKv.Sim;
 /// <summary>Runs code on a thread of its own, so that the caller can give it up if it never ends.</summary>
 /// <remarks>
 /// A stuck thread is left behind. An abort that passes through the continuation of a task can end the process, so only
-/// the workers of compiled programs use one (<see cref="ProgramWatchdog"/>).
+/// the workers of compiled programs use one (<see cref="Programs.ProgramWatchdog"/>).
 /// </remarks>
 internal sealed record Watchdog
 {
@@ -41,7 +39,7 @@ internal sealed record Watchdog
     /// <summary>The CPU time after which a run is named.</summary>
     public TimeSpan WarnsAfter { get; init; } = LongEvent;
 
-    public Action<string> Warn { get; init; } = ParallelSeeds.WriteToTerminal;
+    public Action<string> Warn { get; init; } = UserTerminal.WriteLine;
 
     /// <summary>Runs code, and throws what it throws.</summary>
     /// <param name="name">The name of the run, such as "seed 7".</param>

@@ -82,9 +82,9 @@ internal sealed partial class SimConnection
 
     private void HandOverEarly()
     {
-        if (_closedEarly is not null)
+        if (Cause is { } cause)
         {
-            _handler?.Closed(_closedEarly);
+            _handler?.Closed(Describe(cause));
             return;
         }
 
@@ -116,10 +116,10 @@ internal sealed partial class SimConnection
             case PacketKind.Close:
                 if (_cutter is { IsEmpty: false })
                     _handler?.Received(_cutter.TakeRest());
-                End("closed by the peer");
+                End(CloseCause.ClosedByPeer);
                 break;
             case PacketKind.Reset:
-                End("reset by the peer");
+                End(CloseCause.Reset);
                 break;
         }
 

@@ -14,7 +14,6 @@ internal sealed partial class SimConnection : SimEvent, IConnection
 
     /// <summary>The packets that arrived before <see cref="Start"/>; null after they were handed over.</summary>
     private Queue<Packet>? _early = new();
-    private string? _closedEarly;
 
     private SimConnection(NetworkFabric fabric, SimNetwork owner, Link outgoing, string remoteAddress)
     {
@@ -53,6 +52,9 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     public int RemoteHost => _outgoing.To;
 
     public bool IsOpen => _state == State.Open;
+
+    /// <summary>Why the connection has ended; null: it is open, or its owner has closed it.</summary>
+    public CloseCause? Cause { get; private set; }
 
     /// <summary>True if the other end is closed, and this one does not know it yet.</summary>
     public bool IsHalfOpen => IsOpen && _peer._state == State.Closed;
@@ -98,7 +100,7 @@ internal sealed partial class SimConnection : SimEvent, IConnection
         if (_handler is not null)
             throw new InvalidOperationException("A connection is started once.");
         _handler = handler;
-        if (_early!.Count > 0 || _closedEarly is not null)
+        if (_early!.Count > 0 || Cause is not null)
             Scheduler.Enqueue(new Work(_owner.Loop, this, null, (long)Occasion.HandOverEarly));
         else
             _early = null;
@@ -153,30 +155,37 @@ internal sealed partial class SimConnection : SimEvent, IConnection
                 break;
             case Occasion.Silence:
                 SendControl(PacketKind.Reset, Packet.OutOfBand);
-                End("timed out: the peer is silent");
+                End(CloseCause.TimedOut);
                 break;
             case Occasion.Break:
                 LoseTail();
                 _peer.LoseTail();
                 break;
             case Occasion.Broken:
-                End("the connection broke");
+                End(CloseCause.Broken);
                 break;
         }
     }
 
     /// <summary>Closes this end without a word to the peer, and tells its owner why.</summary>
-    public void End(string reason)
+    public void End(CloseCause cause)
     {
         if (_state != State.Open)
             return;
         Tcp?.GiveUp();
         Close();
-        if (_early is not null)
-            _closedEarly = reason;
-        else
-            _handler?.Closed(reason);
+        Cause = cause;
+        if (_early is null)
+            _handler?.Closed(Describe(cause));
     }
+
+    private static string Describe(CloseCause cause) => cause switch
+    {
+        CloseCause.ClosedByPeer => "closed by the peer",
+        CloseCause.Reset => "reset by the peer",
+        CloseCause.TimedOut => "timed out: the peer is silent",
+        _ => "the connection broke",
+    };
 
     private void Close()
     {

@@ -9,8 +9,6 @@ namespace RaftKv.Sim.World;
 /// <param name="loop">The process that owns the end.</param>
 internal sealed class TcpEnd(SimConnection connection, NetworkFabric fabric, SimLoop loop) : SimEvent
 {
-    private const string TimedOut = "timed out: the peer is silent";
-
     private static readonly TimeSpan _firstRetransmission = TimeSpan.FromMilliseconds(200);
     private static readonly TimeSpan _longestRetransmission = TimeSpan.FromSeconds(120);
 
@@ -130,7 +128,7 @@ internal sealed class TcpEnd(SimConnection connection, NetworkFabric fabric, Sim
                 Retransmit();
                 break;
             case Occasion.TimeOut:
-                connection.End(TimedOut);
+                connection.End(CloseCause.TimedOut);
                 break;
             case Occasion.Probe when connection.IsOpen:
                 Probe(_keepAlive!);
@@ -181,7 +179,7 @@ internal sealed class TcpEnd(SimConnection connection, NetworkFabric fabric, Sim
 
         if (_unansweredProbes == keepAlive.Probes)
         {
-            connection.End(TimedOut);
+            connection.End(CloseCause.TimedOut);
             return;
         }
 
@@ -190,7 +188,7 @@ internal sealed class TcpEnd(SimConnection connection, NetworkFabric fabric, Sim
             fabric.IsHostUp(remote) && fabric.Link(loop.Index, remote).IsUp && fabric.Link(remote, loop.Index).IsUp;
         if (isAnswered && Peer._hasGivenUp)
         {
-            connection.End("reset by the peer");
+            connection.End(CloseCause.Reset);
             return;
         }
 

@@ -97,7 +97,7 @@ internal sealed record Lesson
     private static Lesson Read(string resource)
     {
         using var file = typeof(Lesson).Assembly.GetManifestResourceStream(resource)!;
-        return JsonSerializer.Deserialize<Lesson>(file, ScheduleFile.Json)!;
+        return JsonSerializer.Deserialize<Lesson>(file, ScheduleJson.Options)!;
     }
 
     private int EntriesPerSnapshot()

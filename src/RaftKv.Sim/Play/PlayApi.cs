@@ -52,7 +52,7 @@ internal sealed class PlayApi(Schedule opened)
     {
         var schedule = ScheduleOf(Parse(requestJson));
         var result = schedule.Run(TextWriter.Null);
-        return JsonSerializer.Serialize(ScheduleFile.Of(schedule, result, result.Trace), ScheduleFile.Json) + "\n";
+        return JsonSerializer.Serialize(ScheduleFile.Of(schedule, result, result.Trace), ScheduleJson.Options) + "\n";
     }
 
     private string Run(Request request)

@@ -40,25 +40,30 @@ public sealed class DependencyTests
     [Fact]
     public void The_table_of_the_simulator_names_exactly_what_each_folder_uses_and_has_no_circle()
     {
-        var written = ReadTable("folder of the simulator");
         // The engine has namespaces of the same names, so a folder stands for the list of its types.
         var types = typeof(Simulation).Assembly.GetTypes().Where(type => !type.IsNested)
             .Where(type => type.Namespace?.Split('.') is ["RaftKv", "Sim", _, ..])
-            .ToLookup(type => type.Namespace!.Split('.')[2], type => type.FullName);
-        var simulator = Types.InAssembly(typeof(Simulation).Assembly);
+            .ToLookup(type => type.Namespace!.Split('.')[2]);
 
-        Assert.Equal(written.Keys.Order(), types.Select(folder => folder.Key).Order());
-        foreach (var (row, (folder, allowed)) in written.Index())
-        {
-            Assert.Empty(
-                from other in written.Keys
-                where other != folder
-                let users = simulator.That().ResideInNamespace($"RaftKv.Sim.{folder}")
-                    .And().HaveDependencyOnAny([.. types[other]]).GetTypes().ToArray()
-                where users.Length > 0 != allowed.Contains(other)
-                select users is [var user, ..] ? $"{user} uses {other}" : $"{folder} does not use {other}");
-            Assert.Empty(allowed.Except(written.Keys.Take(row)));
-        }
+        AssertLayers("folder of the simulator", types);
+    }
+
+    [Fact]
+    public void The_table_of_the_engine_names_exactly_what_each_folder_uses_and_has_no_circle()
+    {
+        const string Declaration = @"(?m)^(?:public|internal)[a-z ]* (?:class|record|struct|enum|interface) ([A-Z]\w*)";
+        var byName = typeof(Scenario).Assembly.GetTypes().Where(type => !type.IsNested)
+            .ToLookup(type => type.Name.Split('`')[0]);
+        // Several folders share a namespace, so only the source says where a type is.
+        var declared =
+            from file in Repository.Sources
+            let path = file.Split('/')
+            where path is ["src", "RaftKv.Sim.Engine", not "Compatibility", _, ..]
+            from Match declaration in Regex.Matches(Repository.Read(file), Declaration)
+            from type in byName[declaration.Groups[1].Value]
+            select (Folder: path[2], Type: type);
+
+        AssertLayers("folder of the engine", declared.ToLookup(each => each.Folder, each => each.Type));
     }
 
     [Fact]
@@ -129,6 +134,28 @@ public sealed class DependencyTests
         }
 
         return table;
+    }
+
+    /// <summary>Each folder uses exactly what its row names, and only folders above it.</summary>
+    private static void AssertLayers(string heading, ILookup<string, Type> types)
+    {
+        var written = ReadTable(heading);
+        Assert.Equal(written.Keys.Order(), types.Select(folder => folder.Key).Order());
+        var all = Types.InAssembly(types.First().First().Assembly);
+        var usersOf = types.ToDictionary(
+            folder => folder.Key,
+            folder => all.That().HaveDependencyOnAny([.. folder.Select(type => type.FullName)]).GetTypes().ToArray());
+        Assert.Empty(
+            from folder in written.Keys
+            from other in written.Keys
+            where other != folder
+            let user = usersOf[other].Select(Outermost).Intersect(types[folder]).FirstOrDefault()
+            where (user is not null) != written[folder].Contains(other)
+            select user is null ? $"{folder} does not use {other}" : $"{user} uses {other}");
+        foreach (var (row, allowed) in written.Values.Index())
+            Assert.Empty(allowed.Except(written.Keys.Take(row)));
+
+        static Type Outermost(Type type) => type.DeclaringType is { } outer ? Outermost(outer) : type;
     }
 
     private static TestResult Check(string room, params string[] forbidden) => _types

@@ -53,7 +53,7 @@ public sealed class SavedScheduleTests
 
         var schedule = ScheduleFile.Read(PathOf($"{kind}.json", release), ClusterScenario.Instance).Schedule;
 
-        AssertKept(saved, JsonSerializer.SerializeToNode(schedule.Configuration, ScheduleFile.Json));
+        AssertKept(saved, JsonSerializer.SerializeToNode(schedule.Configuration, ScheduleJson.Options));
     }
 
     [Fact]

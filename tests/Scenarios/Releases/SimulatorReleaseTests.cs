@@ -27,7 +27,7 @@ public sealed class SimulatorReleaseTests
 
         var schedule = ScheduleFile.Read(PathOf("cluster.json"), ClusterScenario.Instance).Schedule;
 
-        var read = JsonSerializer.SerializeToNode(schedule.Configuration, ScheduleFile.Json)!.AsObject()
+        var read = JsonSerializer.SerializeToNode(schedule.Configuration, ScheduleJson.Options)!.AsObject()
             .SelectMany(member => member.Value is JsonObject group ? group.ToArray() : [member]).ToDictionary();
         Assert.Equal(64, saved.Count);
         Assert.All(saved, setting => AssertKept(

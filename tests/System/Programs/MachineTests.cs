@@ -120,7 +120,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
             Releases.SimulatorReleaseTests.PathOf("program.json"), ClusterScenario.Instance).Programs!;
 
         Assert.StartsWith("2026-12-31T12:00:00", result.Trace.First(line => line.Kind == TraceKind.Output).Text);
-        Assert.Equal((Rules.DefaultDate, false), (saved.Date, saved.HasFirstRules));
+        Assert.Equal((ProgramOptions.DefaultDate, false), (saved.Date, saved.HasFirstRules));
         Assert.Equal((2000, true), (released.Date?.Year, released.HasFirstRules));
     }
 

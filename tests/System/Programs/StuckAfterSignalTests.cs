@@ -1,5 +1,4 @@
 using RaftKv.Sim;
-using RaftKv.Sim.Commands;
 using Xunit;
 
 namespace RaftKv.Scenarios.Programs;

@@ -54,14 +54,8 @@ internal sealed class Deployment(
     /// <summary>Prepares the hosts. The copies get their first build, which also runs the setup.</summary>
     public void Install()
     {
-        if (migration is not null)
-        {
-            migration.IsMigration = true;
-            migration.JudgesFailedStarts = true;
-            // It stays down until the deployment begins.
-            migration.HasEnded = true;
-        }
-
+        // It stays down until the deployment begins.
+        migration?.KeepDown();
         foreach (var (index, copy) in copies.Index())
         {
             copy.Install(BuildOf(index, BuildAge.Previous));
@@ -80,10 +74,9 @@ internal sealed class Deployment(
     {
         if (migration is null)
             return;
-        migration.Restarts = true;
-        migration.Node.Start();
+        migration.StartAs(migration.Role with { Restarts = true });
         World.RunUntil(() => !migration.Node.IsRunning, options.Recovery);
-        migration.HasEnded = true;
+        migration.KeepDown();
     }
 
     public override void Start() => Begin(() =>
@@ -112,8 +105,7 @@ internal sealed class Deployment(
         }
 
         Record(migration, $"the deployment of {service.Name} begins with the migration of the new build");
-        migration.HasEnded = false;
-        migration.Node.StartIfDown();
+        migration.Revive();
         Await(migration, host => host.HasEnded);
     }
 
@@ -145,13 +137,9 @@ internal sealed class Deployment(
             return;
         var copy = copies[step.Copy];
         Record(copy, $"{copy.Node} is stopped, and gets the {HostBuild.NameOf(step.Build)}");
-        copy.NextBuild = BuildOf(step.Copy, step.Build);
+        copy.InstallAtNextStart(BuildOf(step.Copy, step.Build));
         if (copy.HasEnded)
-        {
-            copy.HasEnded = false;
-            copy.Node.StartIfDown();
-        }
-
+            copy.Revive();
         if (copy.Running is not { } process)
             return;
         if (!process.Signals.IsTerminating)

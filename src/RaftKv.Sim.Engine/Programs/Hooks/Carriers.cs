@@ -116,7 +116,7 @@ internal sealed class Carriers : ICarriers
         if (!_idle.TryPop(out var next))
         {
             next = new Carrier();
-            var name = Rules.AreFifth ? ".NET TP Worker" : "simulation";
+            var name = Behaviours.Current.ThreadsHaveIdentity ? ".NET TP Worker" : "simulation";
             new Thread(Carry) { IsBackground = true, Name = name }.UnsafeStart(next);
         }
 

@@ -9,7 +9,7 @@ internal static class CollectorHooks
     public static void WeakTargetSet(object reference, object? target)
     {
         using var outside = HookTable.Leave();
-        if (Rules.AreFifth)
+        if (Behaviours.Current.HoldsWeakTargets)
             WeakTargets.Hold(reference, target);
     }
 
@@ -22,7 +22,7 @@ internal static class CollectorHooks
     /// <summary>Called before the runtime's own method, which checks the arguments.</summary>
     public static void CollectsGeneration(int generation, GCCollectionMode mode, bool isBlocking, bool compacts)
     {
-        if (Rules.AreFifth && mode != GCCollectionMode.Optimized)
+        if (Behaviours.Current.HoldsWeakTargets && mode != GCCollectionMode.Optimized)
             Collect();
     }
 }

@@ -22,7 +22,7 @@ internal static unsafe class IdentityHooks
     {
         using var outside = HookTable.Leave();
         var target = Unsafe.AsRef<object>(handle);
-        if (!Rules.AreFirst)
+        if (Behaviours.Current.IsolatesFramework)
         {
             var code = Math.Max(1, CodeOf(target) & HashBits);
             fixed (byte* fields = &Unsafe.As<StrongBox<byte>>(target).Value)

@@ -12,7 +12,7 @@ internal static class LockHooks
     /// <summary>Gives each process its own lock for an object that all processes share.</summary>
     public static object LockOf(object target)
     {
-        if (target is not (string or System.Reflection.MemberInfo) || Rules.AreFirst)
+        if (target is not (string or System.Reflection.MemberInfo) || !Behaviours.Current.IsolatesFramework)
             return target;
         var own = ProgramProcess.Current.Locks;
         return own.TryGetValue(target, out var found) ? found : own[target] = new object();
@@ -139,11 +139,8 @@ internal static class LockHooks
         return false;
     }
 
-    private static void CheckTimeout(int millisecondsTimeout)
-    {
-        if (Rules.AreFifth)
-            ArgumentOutOfRangeException.ThrowIfLessThan(millisecondsTimeout, Timeout.Infinite);
-    }
+    private static void CheckTimeout(int millisecondsTimeout) =>
+        ArgumentOutOfRangeException.ThrowIfLessThan(millisecondsTimeout, Timeout.Infinite);
 
     private static void CheckEntered(object target)
     {

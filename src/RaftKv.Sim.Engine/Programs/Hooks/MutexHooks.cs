@@ -61,6 +61,6 @@ internal static unsafe class MutexHooks
     {
         const string Local = @"Local\";
         var text = (string)name;
-        return Rules.AreFifth && text.StartsWith(Local, StringComparison.Ordinal) ? text[Local.Length..] : text;
+        return text.StartsWith(Local, StringComparison.Ordinal) ? text[Local.Length..] : text;
     }
 }

@@ -40,15 +40,15 @@ internal static class PoolHooks
     public static bool PoolThreadBlocked() => false;
 
     public static bool SetMinThreads(int workers, int completions) =>
-        !Rules.AreFifth || Pool.TrySetMinimum(workers, completions);
+        !Behaviours.Current.LimitsPool || Pool.TrySetMinimum(workers, completions);
 
     public static bool SetMaxThreads(int workers, int completions) =>
-        !Rules.AreFifth || Pool.TrySetMaximum(workers, completions);
+        !Behaviours.Current.LimitsPool || Pool.TrySetMaximum(workers, completions);
 
     public static void GetMinThreads(out int workers, out int completions)
     {
         using var outside = HookTable.Leave();
-        if (Rules.AreFifth)
+        if (Behaviours.Current.LimitsPool)
             (workers, completions) = Pool.Minimum;
         else
             ThreadPool.GetMinThreads(out workers, out completions);
@@ -57,7 +57,7 @@ internal static class PoolHooks
     public static void GetMaxThreads(out int workers, out int completions)
     {
         using var outside = HookTable.Leave();
-        if (Rules.AreFifth)
+        if (Behaviours.Current.LimitsPool)
             (workers, completions) = Pool.Maximum;
         else
             ThreadPool.GetMaxThreads(out workers, out completions);
@@ -68,7 +68,7 @@ internal static class PoolHooks
 
     /// <summary>Redis has one thread, and so needs no more than one processor.</summary>
     public static int ProcessorCount() =>
-        Rules.AreFifth && !ProgramProcess.Current.Host.IsRedis ? ProcessPool.Processors : 1;
+        ProgramProcess.Current.Host.IsRedis ? 1 : Behaviours.Current.ProcessorCount;
 
     public static void TaskFails(object holder, object exception)
     {

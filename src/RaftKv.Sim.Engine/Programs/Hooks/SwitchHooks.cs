@@ -24,14 +24,14 @@ internal static class SwitchHooks
     /// <summary>Each call of a concurrent collection is atomic, but two in a row are not.</summary>
     public static void ThreadUsesCollection()
     {
-        if (!Rules.AreFirst)
+        if (Behaviours.Current.SwitchesAtCollections)
             ThreadGivesWay();
     }
 
     /// <summary>Called at the <see cref="Runtime.ThreadPlaces"/>.</summary>
     public static void ThreadPasses(int place)
     {
-        if (Rules.AreFifth)
+        if (Behaviours.Current.SwitchesAtPlaces)
             ProgramProcess.Current.Preemption?.AtPlace(place);
     }
 
@@ -53,7 +53,7 @@ internal static class SwitchHooks
     private static void CountPoll()
     {
         // Redis runs one command or script at a time.
-        if (Rules.AreFifth && ProgramProcess.Current is { Host.IsRedis: false } process)
+        if (Behaviours.Current.ChargesBursts && ProgramProcess.Current is { Host.IsRedis: false } process)
             process.Threads.Current.Burst.AddPoll();
     }
 }

@@ -33,9 +33,9 @@ internal static class ThreadHooks
     {
         using var outside = HookTable.Leave();
         var real = (Thread)joined;
-        if (Rules.AreFifth && (milliseconds < Timeout.Infinite || IsUnstarted(real)))
+        if (milliseconds < Timeout.Infinite || IsUnstarted(real))
             return real.Join(milliseconds); // This throws.
-        if (Threads.Find(real) is not { } thread || !(thread.IsDedicated || Rules.AreFifth))
+        if (Threads.Find(real) is not { } thread)
             return true;
         Threads.Current.ThrowIfInterrupted();
         if (milliseconds == 0)
@@ -56,9 +56,7 @@ internal static class ThreadHooks
     {
         using var outside = HookTable.Leave();
         var thread = (Thread)interrupted;
-        if (!Rules.AreFifth)
-            thread.Interrupt();
-        else if (thread.IsAlive || IsUnstarted(thread))
+        if (thread.IsAlive || IsUnstarted(thread))
             Threads.Of(thread).Interrupt();
     }
 
@@ -66,7 +64,7 @@ internal static class ThreadHooks
     {
         using var outside = HookTable.Leave();
         var thread = (Thread)asked;
-        var isWaiting = Rules.AreFifth && Threads.Find(thread)?.Waiter is { IsInterruptible: true };
+        var isWaiting = Threads.Find(thread)?.Waiter is { IsInterruptible: true };
         return (int)(isWaiting ? thread.ThreadState | ThreadState.WaitSleepJoin : thread.ThreadState);
     }
 
@@ -75,7 +73,7 @@ internal static class ThreadHooks
         using var outside = HookTable.Leave();
         var thread = (Thread)changed;
         thread.IsBackground = isBackground;
-        if (Rules.AreFifth && thread.IsAlive)
+        if (thread.IsAlive)
             Threads.BackgroundChanged(thread);
     }
 
@@ -84,7 +82,7 @@ internal static class ThreadHooks
     public static int ThreadNumber(object thread) => Threads.NumberOf((Thread)thread);
 
     public static int ThreadHashCode(object thread) =>
-        Rules.AreFifth ? ThreadNumber(thread) : ((Thread)thread).ManagedThreadId;
+        Behaviours.Current.ThreadsHaveIdentity ? ThreadNumber(thread) : ((Thread)thread).ManagedThreadId;
 
     public static void ThreadNative_Sleep(int milliseconds) => ThreadSleep(milliseconds, isInterruptible: true);
 

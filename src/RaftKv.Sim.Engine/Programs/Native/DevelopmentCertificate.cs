@@ -24,7 +24,8 @@ internal static class DevelopmentCertificate
     /// <summary>Returns the certificate with its key. The caller must be outside the program.</summary>
     public static X509Certificate2 Of(ProgramHost host)
     {
-        var aliases = host.Services.Select(service => service.Name).Concat(host.Apis.Select(api => api.Host));
+        var aliases = host.Options.Services.Select(service => service.Name)
+            .Concat(host.Options.Apis.Select(api => api.Host));
         string[] hosts = [.. host.World.Nodes.Select(node => node.Name).Union(aliases)];
         if (!hosts.SequenceEqual(_hosts))
             (_hosts, _last) = (hosts, Create(hosts, host.World));

@@ -10,7 +10,7 @@ internal static class ThreadNotes
         foreach (var process in hosts.Where(host => !host.IsRedis).SelectMany(host => host.Processes.TakeLast(1)))
         {
             // A client may have ended because it gave up on its own threads.
-            var isServerDown = process is { HasEnded: true, Host.Checks: null };
+            var isServerDown = process is { HasEnded: true, Host.IsClient: false };
             var waits = isServerDown ? [] : new BlockedThreads(process).Describe(isHang);
             foreach (var note in process.FaultedTasks.Describe(isHang).Concat(waits))
                 Unsupported.Hint(note);

@@ -21,12 +21,12 @@ internal sealed class PostgresServer : IDisposable
     private string? _failure;
 
     /// <param name="database">The name of a database that exists from the start.</param>
-    /// <param name="hasThirdRules">See <see cref="Rules.AreThird"/>.</param>
+    /// <param name="hasFidelity">See <see cref="Behaviours.HasPostgresFidelity"/>.</param>
     /// <exception cref="UnsupportedProgramException">PostgreSQL is missing, or cannot start.</exception>
-    public PostgresServer(string database, bool hasThirdRules = true)
+    public PostgresServer(string database, bool hasFidelity = true)
     {
         var functions = Resource("functions.sql");
-        if (hasThirdRules)
+        if (hasFidelity)
             functions += Resource("fidelity.sql")
                 .Replace("{extensions}", SqlRewriter.Extensions, StringComparison.Ordinal);
         var temp = Path.GetTempPath().TrimEnd('/');
@@ -38,7 +38,7 @@ internal sealed class PostgresServer : IDisposable
             .. SearchPath.Select(folder => Path.Combine(folder, "setsid")).Where(File.Exists).Take(1),
             "/bin/sh", "-c", Resource("supervisor.sh"), "postgres-supervisor",
             Programs ?? throw new UnsupportedProgramException(HowToInstall), isUsable ? temp : "/tmp", database,
-            functions, hasThirdRules ? "english" : "none",
+            functions, hasFidelity ? "english" : "none",
         ];
         var start = new ProcessStartInfo(command[0], command[1..])
         {

@@ -137,7 +137,8 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
     }
 
     private static bool MentionsTimeout(byte[] message) =>
-        Rules.AreThird && Wire.Text(message).Contains("_timeout", StringComparison.OrdinalIgnoreCase);
+        Behaviours.Current.HasPostgresFidelity
+        && Wire.Text(message).Contains("_timeout", StringComparison.OrdinalIgnoreCase);
 
     private void RunStep()
     {
@@ -207,7 +208,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         {
             if (pair is not [not "" and var name, var value])
                 continue;
-            if (Rules.AreThird && SessionTimeouts.Names.Contains(name))
+            if (Behaviours.Current.HasPostgresFidelity && SessionTimeouts.Names.Contains(name))
                 name = SessionTimeouts.Prefix + name;
             parameters[name] = name == "options" ? _sql.RewriteOptions(value) : value;
         }

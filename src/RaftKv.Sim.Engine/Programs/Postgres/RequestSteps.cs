@@ -22,7 +22,7 @@ internal sealed class RequestSteps
     public void Begin(IEnumerable<byte[]> messages, bool isInTransaction)
     {
         _isInTransaction = isInTransaction;
-        _takesAll = !Rules.AreThird;
+        _takesAll = !Behaviours.Current.SplitsPostgresRequests;
         foreach (var message in messages)
             _messages.Enqueue(message);
     }

@@ -29,7 +29,7 @@ internal sealed partial class SqlRewriter(SimTime clock)
         | RegexOptions.Singleline | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
 
     /// <summary>The time-outs under older rules; otherwise null.</summary>
-    public TimeoutsFromText? OlderTimeouts { get; } = Rules.AreThird ? null : new();
+    public TimeoutsFromText? OlderTimeouts { get; } = Behaviours.Current.HasPostgresFidelity ? null : new();
 
     /// <summary>Rewrites the options of a connection, such as <c>-c lock_timeout=5s</c>.</summary>
     public string RewriteOptions(string options) =>

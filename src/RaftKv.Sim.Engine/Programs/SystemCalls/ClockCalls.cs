@@ -4,8 +4,8 @@ namespace RaftKv.Sim.Programs;
 internal static unsafe class ClockCalls
 {
     /// <summary>
-    /// The number of readings that take no time, unless <see cref="Rules.AreFifth"/>. Each further reading lets a
-    /// little time pass, so that a loop that waits for the clock ends.
+    /// The number of readings that take no time, unless <see cref="Behaviours.ChargesBursts"/>. Each further reading
+    /// lets a little time pass, so that a loop that waits for the clock ends.
     /// </summary>
     private const int FreeReadings = 200;
 
@@ -24,7 +24,7 @@ internal static unsafe class ClockCalls
 
     public static void GetNonCryptographicallySecureRandomBytes(byte* buffer, int length)
     {
-        var ofFramework = Rules.AreFirst ? null : FirstUse.Entropy();
+        var ofFramework = Behaviours.Current.IsolatesFramework ? FirstUse.Entropy() : null;
         var entropy = ofFramework ?? ProgramProcess.Current.Entropy;
         for (var i = 0; i < length; i += sizeof(ulong))
         {
@@ -53,7 +53,7 @@ internal static unsafe class ClockCalls
     private static ProgramProcess Reader()
     {
         var process = ProgramProcess.Current;
-        if (Rules.AreFifth)
+        if (Behaviours.Current.ChargesBursts)
             process.Threads.Current.Burst.AddReading();
         else if (++process.ClockReadings > FreeReadings)
             LetTimePass(process);

@@ -70,9 +70,10 @@ internal static unsafe class HostCalls
         if (AddressOf(name) is { } address)
             return [address];
         var process = ProgramProcess.Current;
-        if (process.Host.Apis.Any(api => api.HasHost(name)))
+        if (process.Host.Options.Apis.Any(api => api.HasHost(name)))
             return [AddressOf("client")!.Value];
-        if (process.Host.Services.FirstOrDefault(each => name.Equals(each.Name, StringComparison.OrdinalIgnoreCase))
+        var services = process.Host.Options.Services;
+        if (services.FirstOrDefault(each => name.Equals(each.Name, StringComparison.OrdinalIgnoreCase))
             is not { } service)
             return [];
         var all = service.Hosts.Select(host => AddressOf(host)!.Value).ToArray();

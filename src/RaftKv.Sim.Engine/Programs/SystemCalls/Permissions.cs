@@ -20,9 +20,8 @@ internal static class Permissions
 
     /// <param name="file">The file or folder.</param>
     /// <param name="widest">The permissions that a program asks for if it does not care.</param>
-    public static int Of(SimFile? file, int widest) => Rules.AreFirst ? widest
-        : file is not null && _modes.TryGetValue(file, out var mode) ? mode.Value
-        : widest & ~CreationMask;
+    public static int Of(SimFile? file, int widest) =>
+        file is not null && _modes.TryGetValue(file, out var mode) ? mode.Value : widest & ~CreationMask;
 
     public static void Set(SimFile? file, int mode)
     {

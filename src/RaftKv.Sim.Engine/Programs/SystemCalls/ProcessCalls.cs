@@ -26,7 +26,7 @@ internal static unsafe class ProcessCalls
         using var outside = HookTable.Leave();
         const int Aborted = 134;
         var (process, reason) = (ProgramProcess.Current, message ?? (exception as Exception)?.Message);
-        if (process.Host.Restarts)
+        if (process.Host.Role.Restarts)
         {
             process.Console.Write($"Environment.FailFast: {reason}\n");
             if (!process.HasEnded)

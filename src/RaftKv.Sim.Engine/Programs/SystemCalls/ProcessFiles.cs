@@ -47,7 +47,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public nint Open(string path, int flags)
     {
         var name = NameOf(path);
-        if (Tree.IsFolder(name) && (flags & (Create | Exclusive)) == (Create | Exclusive) && Rules.AreThird)
+        if (Tree.IsFolder(name) && (flags & (Create | Exclusive)) == (Create | Exclusive))
             return SystemError.Set(SystemError.Exists);
         if (Tree.IsFolder(name))
             return SystemError.Set((flags & AccessMode) == 0 ? SystemError.AccessDenied : SystemError.IsADirectory);
@@ -77,8 +77,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             file.SetLength(0);
         return Add(new OpenFile(file, Tree.AttributesOf(file), (flags & Synchronous) != 0)
         {
-            IsReadOnly = (flags & AccessMode) == 0 && Rules.AreThird,
-            IsWriteOnly = (flags & AccessMode) == 1 && Rules.AreThird,
+            IsReadOnly = (flags & AccessMode) == 0,
+            IsWriteOnly = (flags & AccessMode) == 1,
         });
     }
 
@@ -189,7 +189,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         }
 
         Tell("flush", file, sectors);
-        if (process.Host.MustEndAfterFailedFlush && ++_flushesAfterFailure > MostFlushesAfterFailure)
+        if (process.Host.Options.MustEndAfterFailedFlush && ++_flushesAfterFailure > MostFlushesAfterFailure)
             process.Scheduler.Fail(process.Loop, new InvariantViolationException(
                 "a server stops when its disk fails",
                 $"the process kept running, and flushed {_flushesAfterFailure} times after a failed flush"));
@@ -230,7 +230,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             return Missing(to);
         if (Tree.Find(from) is null && !Tree.IsFolder(from))
             return Missing(from);
-        if (Rules.AreThird && RenameOverExisting(from, to) is { } result)
+        if (RenameOverExisting(from, to) is { } result)
             return result;
         if (Tree.IsFolder(to))
             return SystemError.Set(Tree.Find(from) is null ? SystemError.NotEmpty : SystemError.IsADirectory);
@@ -279,7 +279,9 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         }
 
         // Linux promises no order.
-        var names = Tree.List(name).OrderBy(_ => Rules.AreThird ? process.Entropy.Choose("order", int.MaxValue) : 0);
+        var names = Tree.List(name);
+        if (Behaviours.Current.ShufflesListings)
+            names = names.OrderBy(_ => process.Entropy.Choose("order", int.MaxValue));
         var handle = process.NextDescriptor();
         _listings.Add(handle, new Queue<string>(names));
         return handle;

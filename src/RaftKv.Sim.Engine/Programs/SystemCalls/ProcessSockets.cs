@@ -49,7 +49,7 @@ internal sealed class ProcessSockets(ProgramProcess process)
 
     public int Listen(ProgramSocket socket)
     {
-        if (socket.Local.Port == 0 && Bind(socket, default) != SocketError.None && Rules.AreFifth)
+        if (socket.Local.Port == 0 && Bind(socket, default) != SocketError.None)
             return SocketError.AddressInUse;
         socket.Listen();
         OpenOrClose(socket.Local.Port);
@@ -58,7 +58,8 @@ internal sealed class ProcessSockets(ProgramProcess process)
 
     public int Connect(ProgramSocket socket, Endpoint remote)
     {
-        var isLocal = IsLoopback(remote.Address) || (remote.Address == Endpoint.Any && !Rules.AreFirst);
+        var isLocal = IsLoopback(remote.Address)
+            || (remote.Address == Endpoint.Any && Behaviours.Current.HasPrivateLoopback);
         if (socket.Local.Port == 0)
             socket.Local = new Endpoint(isLocal ? Endpoint.Loopback : OwnAddress, FreePort());
         if (socket.Local.Port == 0)
@@ -73,13 +74,13 @@ internal sealed class ProcessSockets(ProgramProcess process)
             Unsupported.Hint(
                 $"{host.Name} listens at port {remote.Port} only on localhost, so {OwnName} cannot reach it. Let it "
                 + $"listen on all addresses, for example with --urls http://*:{remote.Port}.");
-        socket.LeadsToDatabase = host is not null && process.Host.Services.Any(
+        socket.LeadsToDatabase = host is not null && process.Host.Options.Services.Any(
             service => service.ConnectionString is not null && service.Hosts.Contains(host.Name));
         return socket.Connect(
             remote with { Address = address }, host is null ? null : AddressOf(host.Name, remote.Port, false));
     }
 
-    private static bool IsLoopback(uint address) => address >> 24 == 127 && !Rules.AreFirst;
+    private static bool IsLoopback(uint address) => address >> 24 == 127 && Behaviours.Current.HasPrivateLoopback;
 
     /// <summary>The simulated network has two addresses for a port: one for the host itself, and one for all.</summary>
     private static string AddressOf(string host, ushort port, bool isLocal) =>
@@ -132,7 +133,7 @@ internal sealed class ProcessSockets(ProgramProcess process)
         for (var left = ushort.MaxValue - FirstEphemeralPort; left >= 0; left--)
         {
             var port = NextPort();
-            if (!used.Contains(port) || !Rules.AreFifth)
+            if (!used.Contains(port))
                 return port;
         }
 

@@ -126,7 +126,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             return SocketError.None;
         }
 
-        if (_hasFinished && (_isEnded || Rules.AreThird))
+        if (_hasFinished && (_isEnded || Behaviours.Current.HasLinuxTcp))
             return SocketError.BrokenPipe;
         if (_isFull && !IsBlocking)
             return SocketError.TryAgain;
@@ -264,7 +264,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         {
             tcp.AbortsOnClose = true;
             _connection.Dispose();
-            ((IConnectionHandler)this).Closed("reset");
+            End(CloseCause.Reset);
             return;
         }
 
@@ -275,13 +275,15 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         Changed(bytes.IsEmpty ? SocketSignal.Read | SocketSignal.ReadClose : SocketSignal.Read);
     }
 
-    void IConnectionHandler.Closed(string reason)
+    void IConnectionHandler.Closed(string reason) => End(_connection!.Cause!.Value);
+
+    private void End(CloseCause cause)
     {
-        _swallowsSend = Rules.AreThird && !_hasFinished && reason == "closed by the peer";
+        _swallowsSend = Behaviours.Current.HasLinuxTcp && !_hasFinished && cause == CloseCause.ClosedByPeer;
         _isEnded = _hasFinished = true;
-        if (reason.StartsWith("timed out", StringComparison.Ordinal))
+        if (cause == CloseCause.TimedOut)
             Error = SocketError.TimedOut;
-        else if (reason != "closed by the peer" && !(_hasPeerFinished && Rules.AreThird))
+        else if (cause != CloseCause.ClosedByPeer && !(_hasPeerFinished && Behaviours.Current.HasLinuxTcp))
             Error = SocketError.ConnectionReset;
         if (HasFailed)
             DatabaseWatch?.Failed();
@@ -290,19 +292,19 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
 
     private async Task ConnectAsync(string address)
     {
-        var (connection, problem) = await (Rules.AreThird
+        var result = await (Behaviours.Current.HasLinuxTcp
             ? ConnectPatientlyAsync(address)
             : process.Network.ConnectAsync(address, CancellationToken.None));
-        if (_isClosed && Rules.AreThird)
+        if (_isClosed && Behaviours.Current.HasLinuxTcp)
         {
-            connection?.Dispose();
+            result.Connection?.Dispose();
             return;
         }
 
-        if (connection is null)
+        if (result.Connection is not { } connection)
         {
             DatabaseWatch?.Failed();
-            Error = problem == "refused" ? SocketError.ConnectionRefused : SocketError.TimedOut;
+            Error = result.IsRefused ? SocketError.ConnectionRefused : SocketError.TimedOut;
             Changed(SocketSignal.Write | SocketSignal.Close | SocketSignal.Error);
             return;
         }

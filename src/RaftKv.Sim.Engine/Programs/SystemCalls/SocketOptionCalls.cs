@@ -109,7 +109,8 @@ internal static unsafe class SocketOptionCalls
     }
 
     /// <summary>Under older rules, sockets ignore their options, and all read as 0.</summary>
-    private static ProgramSocket? WithOptions(nint descriptor) => Rules.AreThird ? Sockets.Find(descriptor) : null;
+    private static ProgramSocket? WithOptions(nint descriptor) =>
+        Behaviours.Current.HasLinuxTcp ? Sockets.Find(descriptor) : null;
 
     private static int Set(nint descriptor, SocketOptions.Key key, byte* value, int length)
     {

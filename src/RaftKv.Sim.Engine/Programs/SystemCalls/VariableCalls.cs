@@ -34,7 +34,7 @@ internal static class VariableCalls
 
     private static Dictionary<string, string> Initial(ProgramHost host)
     {
-        if (Rules.AreFirst)
+        if (!Behaviours.Current.HidesRealMachine)
             return Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
                 .ToDictionary(variable => $"{variable.Key}", variable => $"{variable.Value}");
         var variables = new Dictionary<string, string>

@@ -51,9 +51,9 @@ internal static class HandleWaits
         {
             if (!request.Handles.Contains(handle) || request.Waiter.IsOver)
                 continue;
-            if (Rules.AreFifth && request.Waiter.Process.HasEnded)
+            if (Behaviours.Current.HandsOverSignals && request.Waiter.Process.HasEnded)
                 continue;
-            if (!Rules.AreFifth || request.TryTake())
+            if (!Behaviours.Current.HandsOverSignals || request.TryTake())
                 request.Waiter.Wake();
             else if (!request.WaitsForAll)
                 return; // The signal is used up.

@@ -7,7 +7,7 @@ internal sealed class NamedMutex(Mutex mutex)
 {
     private readonly List<SafeWaitHandle> _handles = [];
 
-    public bool Exists => !Rules.AreFifth || _handles.Exists(handle => !handle.IsClosed);
+    public bool Exists => _handles.Exists(handle => !handle.IsClosed);
 
     public SafeWaitHandle Open()
     {

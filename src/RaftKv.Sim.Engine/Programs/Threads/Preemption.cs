@@ -34,7 +34,7 @@ internal sealed class Preemption
     public Preemption(ProgramProcess process)
     {
         (_process, _choose) = (process, process.Host.Switches);
-        if (!Rules.AreFifth)
+        if (!Behaviours.Current.SwitchesAtPlaces)
             return;
         _spacing = _spacings[_choose.Choose("share of places", _spacings.Length)];
         _salt = _choose.Choose("places", int.MaxValue);
@@ -42,8 +42,9 @@ internal sealed class Preemption
 
     private bool MaySwitch => !_process.HasEnded && !TypeInitializers.IsInitializing;
 
-    private int Halvings =>
-        Rules.AreFifth ? Math.Min(20, _process.Threads.Current.Burst.Switches / SwitchesPerHalving) : 0;
+    private int Halvings => Behaviours.Current.SwitchesAtPlaces
+        ? Math.Min(20, _process.Threads.Current.Burst.Switches / SwitchesPerHalving)
+        : 0;
 
     /// <summary>Called when a thread begins or continues to run.</summary>
     public void BeginTurn()
@@ -77,7 +78,9 @@ internal sealed class Preemption
     /// <summary>Sometimes gives the next items to another thread, so that an <c>await</c> continues there.</summary>
     public void AfterItem()
     {
-        if (Rules.AreFifth && !_process.HasEnded && _choose.Choose("other thread", ItemsPerMove) == 0)
+        if (!Behaviours.Current.SwitchesAtPlaces || _process.HasEnded)
+            return;
+        if (_choose.Choose("other thread", ItemsPerMove) == 0)
             ProgramProcess.Carriers.Rotate();
     }
 

@@ -10,7 +10,7 @@ internal sealed class ProcessThreads(ProgramProcess process)
     /// <summary>The numbers that the program sees for its threads, by those of the runtime.</summary>
     private readonly Dictionary<int, int> _numbers = [];
 
-    /// <summary>The tables that threads pass on to each other, unless <see cref="Rules.AreFifth"/>.</summary>
+    /// <summary>The tables that threads pass on, unless <see cref="Behaviours.ThreadsHaveIdentity"/>.</summary>
     private readonly Stack<object?[]> _freeStatics = [];
 
     private Thread? _main;
@@ -44,7 +44,7 @@ internal sealed class ProcessThreads(ProgramProcess process)
 
     public void EndWork()
     {
-        if (Rules.AreFifth)
+        if (Behaviours.Current.ThreadsHaveIdentity)
             return;
         _freeStatics.Push(Current.Statics!);
         Current.Statics = null;
@@ -56,7 +56,7 @@ internal sealed class ProcessThreads(ProgramProcess process)
     /// </summary>
     public void StartMain(Action start)
     {
-        if (!Rules.AreFifth)
+        if (!Behaviours.Current.MainHasOwnThread)
         {
             process.Run(_ => start(), null);
             return;
@@ -128,16 +128,9 @@ internal sealed class ProcessThreads(ProgramProcess process)
     {
         _threads.Remove(thread.Real);
         thread.Joiners.ForEach(waiter => waiter.Wake());
-        if (Rules.AreFifth)
-        {
-            SetForeground(thread, false);
+        SetForeground(thread, false);
+        if (Behaviours.Current.HandsOverSignals)
             process.Loop.Post(_ => HandleWaits.OfferAbandoned(process), null);
-        }
-        else if (!thread.Real.IsBackground)
-        {
-            _foregroundCount--;
-        }
-
         ExitIfDone();
     }
 

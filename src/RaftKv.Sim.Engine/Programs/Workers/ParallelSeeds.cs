@@ -41,21 +41,6 @@ internal sealed class ParallelSeeds(Func<ISeedRunner> createRunner, ulong first,
         return [.. _results.OrderBy(result => result.Seed)];
     }
 
-    /// <summary>Writes to the terminal itself, because test runners hold back the output of a running test.</summary>
-    public static void WriteToTerminal(string line)
-    {
-        try
-        {
-            using var device = File.Open("/dev/tty", FileMode.Open, FileAccess.Write, FileShare.ReadWrite);
-            using var terminal = new StreamWriter(device);
-            terminal.WriteLine(line);
-        }
-        catch (Exception problem) when (problem is IOException or UnauthorizedAccessException)
-        {
-            Console.Error.WriteLine(line);
-        }
-    }
-
     private void RunOnNewWorker()
     {
         using var runner = createRunner();

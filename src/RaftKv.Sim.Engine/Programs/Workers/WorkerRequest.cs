@@ -12,7 +12,7 @@ internal sealed record WorkerRequest(
     Branch? Branch)
 {
     /// <summary>Requests and answers have one line each.</summary>
-    public static JsonSerializerOptions Json { get; } = new(ScheduleFile.Json) { WriteIndented = false };
+    public static JsonSerializerOptions Json { get; } = new(ScheduleJson.Options) { WriteIndented = false };
 
     /// <summary>Another system of the worker's programs and databases, under its rules; null: its own.</summary>
     public ProgramOptions? Options { get; init; }

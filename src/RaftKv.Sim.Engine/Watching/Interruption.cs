@@ -1,6 +1,6 @@
 using System.Runtime.InteropServices;
 
-namespace RaftKv.Sim.Commands;
+namespace RaftKv.Sim;
 
 /// <summary>Lets a command keep its results after Ctrl+C or SIGTERM. A second Ctrl+C ends the process.</summary>
 internal sealed class Interruption : IDisposable

@@ -14,19 +14,6 @@ internal sealed record ScheduleFile
 {
     private const string ThisFormat = "raftkv-schedule-2";
 
-    /// <summary>How schedules are written.</summary>
-    internal static readonly JsonSerializerOptions Json = new()
-    {
-        WriteIndented = true,
-        NewLine = "\n",
-        IgnoreReadOnlyProperties = true,
-        RespectNullableAnnotations = true,
-        PropertyNamingPolicy = JsonNamingPolicy.CamelCase,
-        Encoder = System.Text.Encodings.Web.JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
-        UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow,
-        Converters = { new JsonStringEnumConverter(), new RatioConverter() },
-    };
-
     public required string Format { get; init; }
 
     /// <summary>The name of the scenario.</summary>
@@ -79,7 +66,7 @@ internal sealed record ScheduleFile
                 IncidentText.Of(planned, told[planned.Incident], schedule.Scenario.Vocabulary),
                 planned.Incident.Concern, planned.Incident.Lane, planned.Incident.Number)).ToArray(),
             Settings = (JsonObject)JsonSerializer.SerializeToNode(
-                schedule.Settings, schedule.Scenario.SettingsType, Json)!,
+                schedule.Settings, schedule.Scenario.SettingsType, ScheduleJson.Options)!,
             Schedule = schedule,
         };
     }
@@ -99,7 +86,7 @@ internal sealed record ScheduleFile
                 throw new InvalidDataException($"{path} has format {format}; this program reads {ThisFormat}.");
             if (content["programs"] is JsonObject options)
                 FormerRules.AddTo(options);
-            var read = content.Deserialize<ScheduleFile>(Json)!;
+            var read = content.Deserialize<ScheduleFile>(ScheduleJson.Options)!;
             // On Windows, release 0.4.0 wrote backslashes.
             var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each.Replace('\\', '/'), FolderOf(path)));
             if (programs is not null)
@@ -139,13 +126,13 @@ internal sealed record ScheduleFile
         // The file keeps its date if a later version has another default.
         var portable = this with
         {
-            Programs = programs is null ? null : programs with { Date = programs.Date ?? Rules.DefaultDate },
+            Programs = programs is null ? null : programs with { Date = programs.Date ?? ProgramOptions.DefaultDate },
         };
-        File.WriteAllText(path, JsonSerializer.Serialize(portable, Json) + "\n");
+        File.WriteAllText(path, JsonSerializer.Serialize(portable, ScheduleJson.Options) + "\n");
     }
 
     private Schedule ScheduleOf(Scenario scenario) => new(
-        scenario, Seed, (ScenarioSettings)Settings.Deserialize(scenario.SettingsType, Json)!,
+        scenario, Seed, (ScenarioSettings)Settings.Deserialize(scenario.SettingsType, ScheduleJson.Options)!,
         Incidents?.Select(line => line is null ? throw new JsonException("An incident is null.") : new PlannedIncident(
             new Incident(line.Concern, line.Lane, line.Number), (long)(line.At * TimeSpan.TicksPerSecond))).ToArray(),
         Noise, Until)
@@ -162,21 +149,4 @@ internal sealed record ScheduleFile
     /// <param name="Lane">See <see cref="Incident"/>.</param>
     /// <param name="Number">See <see cref="Incident"/>.</param>
     internal sealed record Line(decimal At, string What, Concern Concern, int Lane, int Number);
-
-    private sealed class RatioConverter : JsonConverter<Ratio>
-    {
-        public override Ratio Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
-        {
-            var parts = (reader.GetString() ?? "").Split('/');
-            return parts.Length == 2
-                && int.TryParse(parts[0], CultureInfo.InvariantCulture, out var numerator)
-                && int.TryParse(parts[1], CultureInfo.InvariantCulture, out var denominator)
-                && denominator > 0 && numerator >= 0 && numerator <= denominator
-                ? new Ratio(numerator, denominator)
-                : throw new JsonException("A ratio such as \"1/20\" is expected.");
-        }
-
-        public override void Write(Utf8JsonWriter writer, Ratio value, JsonSerializerOptions options) =>
-            writer.WriteStringValue(value.ToString());
-    }
 }

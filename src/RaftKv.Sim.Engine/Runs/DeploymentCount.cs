@@ -1,4 +1,4 @@
-namespace RaftKv.Sim.Programs;
+namespace RaftKv.Sim;
 
 /// <summary>How far seeds have got with the deployment of a service while the client worked.</summary>
 /// <param name="Service">The name of the service.</param>
