@@ -41,7 +41,7 @@ public sealed class SystemFileTests : IDisposable
         var options = Read("""
             { "services": [ { "name": "web", "program": "A.dll", "setup": "x", "environment": { "MyName": "v" },
                               "arguments": ["x y"] } ] }
-            """) with { Date = Rules.DefaultDate };
+            """) with { Date = ProgramOptions.DefaultDate };
         var path = _directory.File("failures/seed.json");
         ScheduleFile.Of(options.ScheduleOf(1), SeedResult.Broken(1, "failed"), []).Write(path);
         Assert.Contains("\"../A.dll\"", File.ReadAllText(path), StringComparison.Ordinal);
