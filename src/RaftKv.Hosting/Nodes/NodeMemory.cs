@@ -16,26 +16,17 @@ internal static class NodeMemory
 
     /// <summary>Gives a server an account, and lowers the limits that are too high for it.</summary>
     /// <param name="server">The settings of the server.</param>
-    /// <param name="shards">The number of shards; 0: none.</param>
     /// <param name="valueMegabytes">The most memory for values; 0: what the node can spare.</param>
     /// <param name="createScratchFile">Creates files for values; <see langword="null"/>: they stay in memory.</param>
     public static KvServerOptions Fit(
-        KvServerOptions server, int shards = 0, int valueMegabytes = 0, Func<IScratchFile>? createScratchFile = null)
+        KvServerOptions server, int valueMegabytes = 0, Func<IScratchFile>? createScratchFile = null)
     {
         var account = new MemoryAccount(LimitBytes);
-        var replica = server.Replica;
-        var log = account.Policy.LogOf(shards);
-        var uncommittedBytes = Math.Min(replica.Raft.MaxUncommittedBytes, log.UncommittedBytes);
         var bufferedBytes = Math.Min(server.Rpc.MaxBufferedBytes, account.ShareOf(MemoryUse.Connections));
         var valueBytes = valueMegabytes > 0 ? (long)valueMegabytes << 20 : long.MaxValue;
         return server with
         {
-            Replica = replica with
-            {
-                Raft = replica.Raft with { MaxUncommittedBytes = uncommittedBytes },
-                TrailingBytes = Math.Min(replica.TrailingBytes, log.TrailingBytes),
-                MaxLogBytes = log.LogBytes,
-            },
+            Replica = LogShare.Fit(server.Replica, account, groups: 1),
             Rpc = server.Rpc with { MaxBufferedBytes = bufferedBytes },
             KeyValue = server.KeyValue with
             {

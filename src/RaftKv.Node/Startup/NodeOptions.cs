@@ -345,7 +345,7 @@ internal sealed class NodeOptions : IValidatableObject
                 },
             },
         };
-        return NodeMemory.Fit(server, Shards, ValueMemoryMegabytes, createScratchFile);
+        return NodeMemory.Fit(server, ValueMemoryMegabytes, createScratchFile);
     }
 
     /// <summary>The host and port on which the node listens for other nodes and for Clerks.</summary>

@@ -139,6 +139,9 @@ internal sealed class ShardProcedures(Site site)
         {
             await using var administrator = new ShardAdministrator(clerk);
             map = await command(administrator);
+            // The command has warned that it passes over a node, so the operator runs it again.
+            if (what != "move" && administrator.Silent is [var silent, ..])
+                throw new ClerkUnavailableException($"node {silent.Id} does not answer");
             foreach (var shard in what == "status" ? [] : site.Cluster.Stores)
             {
                 var members = site.Cluster.Groups[shard].Members;

@@ -22,6 +22,9 @@ public sealed partial class Clerk
     public ValueTask<ClusterMembers> GetMembersAsync(CancellationToken cancellationToken = default) =>
         _administration.AskMembersAsync(new MembershipRequest([], WhenSettled: false), cancellationToken);
 
+    /// <summary>Creates connections of their own to single nodes, with this Clerk's identity.</summary>
+    internal NodeCalls CallNodes() => new(_platform, _options);
+
     /// <summary>Reads the members when no change of them is in progress.</summary>
     internal async ValueTask<Configuration> GetSettledMembersAsync(CancellationToken cancellationToken) =>
         (await _administration.AskMembersAsync(new MembershipRequest([], WhenSettled: true), cancellationToken)

@@ -30,6 +30,15 @@ public sealed record ServerStatus(
     /// <summary>The quota for that size. Beyond it, a leader refuses writes. 0: no quota.</summary>
     public long MaxStoreBytes { get; init; }
 
+    /// <summary>The heap that the keys of this shard take; 0 without shards, and before 0.10.0.</summary>
+    internal long ShardMemoryBytes { get; init; }
+
+    /// <summary>The limit of the node's heap; 0: none, or unknown. Only a controller reports it.</summary>
+    internal long NodeMemoryBytes { get; init; }
+
+    /// <summary>How many groups the node runs and leads. Both are 0 if it has only one, and before 0.10.0.</summary>
+    internal (int All, int Led) Groups { get; init; }
+
     /// <summary>Whether the server is still reading its data. Until then, the rest of the status is unknown.</summary>
     public bool IsStarting { get; init; }
 

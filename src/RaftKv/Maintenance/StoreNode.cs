@@ -53,6 +53,8 @@ internal sealed partial class StoreNode(
         options = options with { Server = options.Server with { KeyValue = store } };
         var plan = options.Plan;
         var ofServer = options.Server with { NodesReturn = shards > 0, KeepsIncarnation = true };
+        if (shards > 0)
+            ofServer = ofServer with { Replica = LogShare.Fit(ofServer.Replica, store.Memory, shards) };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
         if (plan is not null)

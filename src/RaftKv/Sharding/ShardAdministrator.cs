@@ -5,56 +5,97 @@ namespace RaftKv.Sharding;
 
 /// <summary>
 /// Changes which nodes have which shards. A change is one write: it replaces the map. After that, the leaders of the
-/// shards carry it out, whether the administrator still runs or not. A shard stays where it is if a new node has too
-/// little memory for it. The other shards move, and then the change throws a <see cref="KvRejectedException"/>.
+/// shards carry it out, whether the administrator still runs or not.
 /// </summary>
+/// <remarks>
+/// A change gives no shard to a node that does not answer. If a node lacks the room for its shards, the change throws a
+/// <see cref="KvRejectedException"/>. When that shows only during the move, the shards that fit have moved.
+/// </remarks>
 /// <param name="clerk">A Clerk of the store.</param>
 public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
 {
+    private const int PollsBetweenReports = 10;
+
     private readonly Dictionary<int, Clerk> _shards = [];
     private Clerk? _controller;
+    private string? _lastReport;
+
+    /// <summary>
+    /// Whether to move shards even to nodes that are then too full for further writes. A node still refuses a shard
+    /// that its heap cannot hold.
+    /// </summary>
+    public bool Force { get; init; }
+
+    /// <summary>Gets the warnings and the progress of each change.</summary>
+    internal Action<string>? Reported { get; init; }
+
+    /// <summary>The nodes that the last change has passed over, because they did not answer.</summary>
+    internal IReadOnlyList<ShardNode> Silent { get; private set; } = [];
 
     /// <summary>Reads the map.</summary>
     /// <exception cref="ClerkException">The controller does not answer, or the store has no shards.</exception>
     public async Task<ShardMap> ReadAsync(CancellationToken cancellationToken = default) =>
         ShardMap.Decode(await ReadBytesAsync(cancellationToken))!;
 
+    /// <summary>Reads the members of the controller.</summary>
+    internal ValueTask<Configuration> ReadControllerAsync(CancellationToken cancellationToken) =>
+        clerk.GetSettledMembersAsync(cancellationToken);
+
     /// <summary>Adds nodes and gives them their part of the shards. They must be running.</summary>
     /// <exception cref="KvRejectedException">Another node of the store has the address of one of them.</exception>
-    public Task<ShardMap> JoinAsync(IReadOnlyList<ShardNode> nodes, CancellationToken cancellationToken = default) =>
-        ChangeAsync(
-            map => ShardPlacement.Balance(map with
-            {
-                Nodes = RequireOwnAddresses(
-                [
-                    .. map.Nodes.Where(old => nodes.All(node => node.Id != old.Id)).Concat(nodes)
-                        .OrderBy(node => node.Id),
-                ]),
-            }),
-            shard: null,
-            cancellationToken);
-
-    /// <summary>Moves all shards away from nodes, so that they can be stopped.</summary>
-    /// <exception cref="KvRejectedException">Too few nodes would be left.</exception>
-    public async Task<ShardMap> LeaveAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken = default)
+    public Task<ShardMap> JoinAsync(IReadOnlyList<ShardNode> nodes, CancellationToken cancellationToken = default)
     {
-        await ChangeAsync(
-            map => ShardPlacement.Balance(map with
-            {
-                Nodes = [.. map.Nodes.Select(node => nodes.Contains(node.Id) ? node with { IsLeaving = true } : node)],
-            }),
-            shard: null,
-            cancellationToken);
-        await WriteAsync(
-            map => map with { Nodes = [.. map.Nodes.Where(node => !node.IsLeaving || !nodes.Contains(node.Id))] },
-            cancellationToken);
-        // That map moves no shard, so a refusal can only concern another administrator.
-        return await WaitAsync(cancellationToken);
+        return ChangeAsync(new MapChange(Join) { Starting = nodes }, shard: null, cancellationToken);
+
+        ShardMap Join(ShardMap map, IReadOnlyList<int> silent)
+        {
+            var all = map.Nodes.Where(old => nodes.All(node => node.Id != old.Id)).Concat(nodes);
+            var joined = RequireOwnAddresses(map with { Nodes = [.. all.OrderBy(node => node.Id)] });
+            return ShardPlacement.Balance(joined, silent);
+        }
     }
 
-    /// <summary>Spreads the shards evenly over the nodes.</summary>
+    /// <summary>Moves all shards away from nodes, so that they can be stopped.</summary>
+    /// <exception cref="KvRejectedException">Too few nodes would be left, or they lack the room.</exception>
+    public async Task<ShardMap> LeaveAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken = default)
+    {
+        await ChangeAsync(new MapChange(Leave), shard: null, cancellationToken);
+        return await ForgetAsync(nodes, cancellationToken);
+
+        ShardMap Leave(ShardMap map, IReadOnlyList<int> silent)
+        {
+            var all = map.Nodes.Select(node => nodes.Contains(node.Id) ? node with { IsLeaving = true } : node);
+            return ShardPlacement.Balance(map with { Nodes = [.. all] }, silent);
+        }
+    }
+
+    /// <summary>Spreads the shards evenly over the nodes. Each keeps its number of copies.</summary>
     public Task<ShardMap> BalanceAsync(CancellationToken cancellationToken = default) =>
-        ChangeAsync(ShardPlacement.Balance, shard: null, cancellationToken);
+        SpreadAsync(copies: null, cancellationToken);
+
+    /// <summary>Like <see cref="BalanceAsync"/>, and gives each shard a number of copies.</summary>
+    internal Task<ShardMap> SpreadAsync(int? copies, CancellationToken cancellationToken = default) => ChangeAsync(
+        new MapChange((map, silent) => ShardPlacement.Balance(map, silent, copies)), shard: null, cancellationToken);
+
+    /// <summary>
+    /// Gives a running node the shards of another one, and its place in the controller. The two may have the same
+    /// address. A repeated call finishes an interrupted one.
+    /// </summary>
+    internal async Task<ShardMap> ReplaceAsync(
+        int old, ShardNode successor, CancellationToken cancellationToken = default)
+    {
+        var seat = new ControllerSeat(old, successor);
+        await RequireReplaceableAsync(old, successor, seat, cancellationToken);
+        // An empty node must be able to replace a full one.
+        var change = new MapChange((map, _) => RequireOwnAddresses(ShardPlacement.Replace(map, old, successor)))
+        {
+            MayFill = true,
+        };
+        var wanted = await BeginAsync(change, cancellationToken);
+        await PassSeatAsync(seat, successor, cancellationToken);
+        await FinishAsync(wanted, shard: null, cancellationToken);
+        return await ForgetAsync([old], cancellationToken);
+    }
 
     /// <summary>Moves a shard to other nodes.</summary>
     /// <param name="shard">The shard.</param>
@@ -64,7 +105,7 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
     public Task<ShardMap> MoveAsync(
         int shard, IReadOnlyList<int> nodes, CancellationToken cancellationToken = default) =>
         ChangeAsync(
-            map =>
+            new MapChange((map, _) =>
             {
                 if (shard < 1 || shard > map.Shards.Count)
                     throw new KvRejectedException($"There is no shard {shard}; the last one is {map.Shards.Count}.");
@@ -78,7 +119,7 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
                 }
 
                 return map with { Shards = [.. map.Shards.Select((old, i) => i == shard - 1 ? ids : old)] };
-            },
+            }),
             shard,
             cancellationToken);
 
@@ -86,15 +127,16 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
     /// <exception cref="ClerkException">A shard or the controller does not answer.</exception>
     public async Task<ShardMap> WaitAsync(CancellationToken cancellationToken = default)
     {
-        while (true)
+        for (var polls = 1; ; polls++)
         {
             var map = await ReadAsync(cancellationToken);
             var shard = 1;
-            while (shard <= map.Shards.Count
-                && ShardPlacement.IsReached(map, shard, await GetMembersAsync(map, shard, cancellationToken)))
+            while (shard <= map.Shards.Count && await HasArrivedAsync(map, shard, cancellationToken))
                 shard++;
             if (shard > map.Shards.Count)
                 return map;
+            if (Reported is not null && polls % PollsBetweenReports == 0)
+                await ReportProgressAsync(map, cancellationToken);
             await clerk.PauseAsync(cancellationToken);
         }
     }
@@ -132,12 +174,103 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
             await _controller.DisposeAsync();
     }
 
-    private static ShardNode[] RequireOwnAddresses(ShardNode[] nodes) =>
-        nodes.GroupBy(node => node.Address).FirstOrDefault(same => same.Count() > 1) is { } same
+    private static ShardMap RequireOwnAddresses(ShardMap map) =>
+        map.Nodes.GroupBy(node => node.Address).FirstOrDefault(same => same.Count() > 1) is { } same
             ? throw new KvRejectedException(
                 $"The nodes {string.Join(" and ", same.Select(node => node.Id))} would have the same address "
-                + $"{same.Key}. Let the old one leave first.")
-            : nodes;
+                + $"{same.Key}. If one takes the place of the other, use `shards replace`.")
+            : map;
+
+    private void Report(string line)
+    {
+        if (line != _lastReport)
+            Reported?.Invoke(line);
+        _lastReport = line;
+    }
+
+    private async Task<bool> HasArrivedAsync(ShardMap map, int shard, CancellationToken cancellationToken)
+    {
+        var members = await GetMembersAsync(map, shard, cancellationToken);
+        try
+        {
+            // A leader before 0.10.0 does not take this step by itself.
+            if (ShardPlacement.Displacements(map, shard, members) is { Count: > 0 } removals)
+                await _shards[shard].ChangeMembersAsync(removals, force: false, cancellationToken);
+        }
+        catch (ClerkException failure) when (failure is KvRejectedException or ClerkOutcomeUnknownException)
+        {
+            // The leader may have been faster. The next poll shows it.
+        }
+
+        return ShardPlacement.IsReached(map, shard, members);
+    }
+
+    private async Task ReportProgressAsync(ShardMap map, CancellationToken cancellationToken)
+    {
+        var moving = 0;
+        var awaited = new SortedSet<int>();
+        for (var shard = 1; shard <= map.Shards.Count; shard++)
+        {
+            var members = await GetMembersAsync(map, shard, cancellationToken);
+            if (ShardPlacement.IsReached(map, shard, members))
+                continue;
+            moving++;
+            awaited.UnionWith(ShardReports.AwaitedNodes(map.Shards[shard - 1], members));
+        }
+
+        if (moving == 0)
+            return;
+        ShardNode[] nodes = [.. map.Nodes.Where(node => awaited.Contains(node.Id))];
+        var survey = await clerk.OnLoopAsync(async () =>
+        {
+            using var calls = clerk.CallNodes();
+            return await NodeSurvey.TakeAsync(calls, map, nodes, cancellationToken);
+        });
+        Report(ShardReports.Progress(map, moving, [.. awaited], survey.Silent));
+    }
+
+    private async Task RequireReplaceableAsync(
+        int old, ShardNode successor, ControllerSeat seat, CancellationToken cancellationToken)
+    {
+        if (successor.Id == old)
+            throw new KvRejectedException($"The successor of node {old} needs a new id, and an empty directory.");
+        var map = await ReadAsync(cancellationToken);
+        var controller = await ReadControllerAsync(cancellationToken);
+        if (controller.Find(new NodeId(old)) is null && !map.Nodes.Any(node => node.Id == old || node == successor))
+            throw new KvRejectedException($"The store has no node {old}. To add a node, use `shards join`.");
+        seat.RequirePossible(controller);
+        for (var shard = 1; shard <= map.Shards.Count; shard++)
+        {
+            try
+            {
+                // A leader answers only with a majority behind it.
+                if (map.Shards[shard - 1].Contains(old))
+                    await GetMembersAsync(map, shard, cancellationToken);
+            }
+            catch (ClerkUnavailableException failure)
+            {
+                throw new ClerkUnavailableException(
+                    $"Nothing has moved, because shard {shard} has no leader. Start a majority of its nodes "
+                    + $"{string.Join(' ', map.Shards[shard - 1])}, or use `recover`. {failure.Message}");
+            }
+        }
+    }
+
+    private async Task PassSeatAsync(ControllerSeat seat, ShardNode successor, CancellationToken cancellationToken)
+    {
+        while (seat.NextChanges(await ReadControllerAsync(cancellationToken)) is { Count: > 0 } changes)
+        {
+            Report($"Waiting for node {successor.Id} to take its place in the controller.");
+            try
+            {
+                await clerk.ChangeMembersAsync(changes, force: false, cancellationToken);
+            }
+            catch (ClerkOutcomeUnknownException) when (!cancellationToken.IsCancellationRequested)
+            {
+                // The members show whether the change was made.
+            }
+        }
+    }
 
     private async Task<ReadOnlyMemory<byte>> ReadBytesAsync(CancellationToken cancellationToken)
     {
@@ -151,10 +284,33 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
     /// <param name="change">Makes the next map.</param>
     /// <param name="shard">The only shard that the caller moves; <see langword="null"/>: any.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    private async Task<ShardMap> ChangeAsync(
-        Func<ShardMap, ShardMap> change, int? shard, CancellationToken cancellationToken)
+    private async Task<ShardMap> ChangeAsync(MapChange change, int? shard, CancellationToken cancellationToken)
     {
-        var wanted = await WriteAsync(change, cancellationToken);
+        var wanted = await BeginAsync(change, cancellationToken);
+        return await FinishAsync(wanted, shard, cancellationToken);
+    }
+
+    /// <returns>The map that was written.</returns>
+    private async Task<ShardMap> BeginAsync(MapChange change, CancellationToken cancellationToken)
+    {
+        var planner = new MapPlanner(clerk, Force, Report);
+        var (former, wanted) = await WriteAsync(PlanAsync, cancellationToken);
+        foreach (var node in Silent)
+            Report($"Warning: node {node.Id} does not answer at {node.Address}, so it gets no further shards.");
+        foreach (var warning in ShardReports.CopyWarnings(former, wanted))
+            Report(warning);
+        return wanted;
+
+        async Task<ShardMap> PlanAsync(ShardMap map)
+        {
+            var plan = await clerk.OnLoopAsync(() => planner.PlanAsync(map, change, cancellationToken));
+            Silent = plan.Silent;
+            return plan.Next;
+        }
+    }
+
+    private async Task<ShardMap> FinishAsync(ShardMap wanted, int? shard, CancellationToken cancellationToken)
+    {
         var reached = await WaitAsync(cancellationToken);
         var shards = shard is { } only ? [only] : Enumerable.Range(1, wanted.Shards.Count);
         // A refusal may also concern the move of another administrator.
@@ -165,18 +321,28 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
         bool LacksWantedNode(int number) => wanted.Shards[number - 1].Except(reached.Shards[number - 1]).Any();
     }
 
-    /// <returns>The map that was written.</returns>
-    private async Task<ShardMap> WriteAsync(Func<ShardMap, ShardMap> change, CancellationToken cancellationToken)
+    /// <summary>Takes nodes that have given their shards away out of the map.</summary>
+    private async Task<ShardMap> ForgetAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken)
+    {
+        await WriteAsync(map => Task.FromResult(map with { Nodes = [.. map.Nodes.Where(Stays)] }), cancellationToken);
+        // That map moves no shard, so a refusal can only concern another administrator.
+        return await WaitAsync(cancellationToken);
+
+        bool Stays(ShardNode node) => !node.IsLeaving || !nodes.Contains(node.Id);
+    }
+
+    private async Task<(ShardMap Former, ShardMap Written)> WriteAsync(
+        Func<ShardMap, Task<ShardMap>> change, CancellationToken cancellationToken)
     {
         while (true)
         {
             var bytes = await ReadBytesAsync(cancellationToken);
             var map = ShardMap.Decode(bytes)!;
-            var next = change(map) with { Version = map.Version + 1, Refusals = null };
+            var next = await change(map) with { Version = map.Version + 1, Refusals = null };
             var swap = await _controller!.CompareAndSwapAsync(ShardMap.Key, bytes, next.Encode(), cancellationToken);
             // If another administrator was faster, begin again with the new map.
             if (swap.Swapped)
-                return next;
+                return (map, next);
         }
     }
 }

@@ -22,6 +22,8 @@ public sealed partial class ShardHost : IDisposable
     private readonly ShardHostOptions _options;
     private readonly EndpointTrust _trust;
     private readonly Clerk _clerk;
+    private readonly NodeCalls _calls;
+    private readonly ControllerNews _news;
     private readonly TimeSpan _interval;
     private readonly List<ShardReplica> _replicas = [];
     private ReadOnlyMemory<byte> _bytes;
@@ -50,11 +52,16 @@ public sealed partial class ShardHost : IDisposable
             AdvancingTimeout = 100 * _interval,
             Rpc = node.Rpc,
         });
+        _calls = _clerk.CallNodes();
+        var newsRoute = new Route(ServiceId.ControllerMembers, controller.Group);
+        _news = new ControllerNews(Node, controller.Replica.Raft, newsRoute, _calls);
+        Node.Rpc.Register(newsRoute, _news);
         controller.Settings.BecomeController(WhyForbidden);
         Node.Rpc.Register(new Route(ServiceId.KeyValue, controller.Group), new MapService(this));
         controller.ServeAs(ShardMap.ControllerOf(controller.Group));
         // A node that has joined is no member of the controller, and a shard on its way here does not count yet.
-        Node.Health.Needs = raft => raft.Configuration.IsVoter(raft.Id);
+        Node.Health.Needs = raft =>
+            raft.Configuration.IsVoter(raft.Id) && (raft != controller.Replica.Raft || IsInController);
         Node.Health.Add("shards", Fault);
     }
 
@@ -73,6 +80,26 @@ public sealed partial class ShardHost : IDisposable
 
     /// <summary>Runs the steps of the shards towards the map. A failure raises <see cref="Failed"/>.</summary>
     internal BackgroundWork Background { get; }
+
+    /// <summary>The settings of each shard's replica. Any shard may come here, so all share the log's memory.</summary>
+    internal ReplicaOptions ReplicaOptions => LogShare.Fit(_options.Replica, Node.Memory, _shards);
+
+    /// <summary>
+    /// The memory for keys once the accepted shards have arrived; <see langword="null"/> while that is unknown.
+    /// </summary>
+    internal long? PromisedBytes => _replicas.Exists(replica => replica.MissingBytes is null)
+        ? null
+        : Node.Memory.BytesOf(MemoryUse.Keys) + _replicas.Sum(replica => replica.MissingBytes);
+
+    /// <summary>Whether a shard has moved away, and will soon free its memory.</summary>
+    internal bool HasFormerShard => Shards.Any(server => server.Replica.Raft.IsRemoved);
+
+    /// <summary>A restored map must not lead clients to the shards before the cluster has an incarnation.</summary>
+    private bool HasControllerBegun => _controller.Replica.Applied > ClusterIncarnation.UsualOrigin;
+
+    /// <summary>A member that has missed its removal is still in its own configuration.</summary>
+    private bool IsInController => _controller.Replica.Raft is var raft && raft.Configuration.Find(raft.Id) is not null
+        && _controller.Removal is not { IsRemoved: true } && !_news.ShowsRemoval;
 
     /// <summary>Starts the shards that this node has, and follows the map from then on.</summary>
     /// <param name="controller">The store with the map. From now on, it serves the map only.</param>
@@ -117,6 +144,7 @@ public sealed partial class ShardHost : IDisposable
         _isStopped = true;
         foreach (var server in Shards)
             server.Dispose();
+        _calls.Dispose();
         _ = _clerk.DisposeAsync().AsTask();
     }
 
@@ -125,6 +153,21 @@ public sealed partial class ShardHost : IDisposable
     {
         await using var clerk = _clerk.For(GroupOf(shard), [.. Map!.Addresses]);
         return await RetryAsync(async () => await clerk.GetSettledMembersAsync(CancellationToken.None));
+    }
+
+    /// <summary>Asks the leader of a shard how much memory its keys take.</summary>
+    /// <returns><see langword="null"/> if no leader answers.</returns>
+    internal async Task<long?> MemoryOfAsync(int shard, Configuration members)
+    {
+        foreach (var member in members.Members.Where(member => member.Role != MemberRole.Learner))
+        {
+            var node = new ShardNode(ReplicaId.NodeOf(member.Id).Value, member.Address);
+            var status = await _calls.AskStatusAsync(node, GroupOf(shard), CancellationToken.None);
+            if (status?.Role == Role.Leader)
+                return status.ShardMemoryBytes;
+        }
+
+        return null;
     }
 
     /// <summary>Writes the map of <see cref="ShardPlacement.TakeBack"/>, unless another change comes first.</summary>
@@ -156,8 +199,10 @@ public sealed partial class ShardHost : IDisposable
         var (id, controller) = (Node.Options.Id, _controller.Replica.Raft);
         // Only members of the controller get its messages, and so a term.
         if (_replicas.Exists(replica => replica.HasLostData) || (controller.IsBlank && controller.Term > Term.Zero))
-            return $"{id.Name} {ReplicaNotices.LostData}";
-        if (controller.Configuration.Find(controller.Id) is not null)
+            return $"{id.Name} {ReplicaNotices.LostData}, with `client shards replace`";
+        if (_replicas.FindIndex(replica => replica.MayOweVote) is >= 0 and var index)
+            return $"{id.Name} lacks the data of shard {index + 1}, and waits for the leader of that shard";
+        if (IsInController && (Map is not null || Shards.Any()))
             return null;
         if (Map is null)
             return "no other node has sent the map of the shards; check the addresses in Members";
@@ -194,34 +239,38 @@ public sealed partial class ShardHost : IDisposable
 
             for (var shard = 1; shard <= Map?.Shards.Count && !_isStopped; shard++)
                 ReplicaOf(shard).Follow(Map);
-            ShareMemory();
+            if (_isStopped)
+                return;
+            SharedLimits.Divide(_options.KeyValue, [.. Shards]);
+            if (Map is not null)
+            {
+                _calls.KeepOnly(Map.Addresses);
+                _news.Send(Map);
+            }
+
             if (Map is { Nodes.Count: 1 })
                 Node.ProposeIncarnationIfAlone();
             await Task.Delay(_interval, Node.Time);
         }
     }
 
-    /// <summary>Lets each shard use the memory that the others leave of the node's quota.</summary>
-    private void ShareMemory()
+    /// <summary>The nodes in the options may all have left, so the members of all known groups count, too.</summary>
+    private IEnumerable<string> KnownAddresses()
     {
-        if (_options.KeyValue.Limits.MaxStoreBytes is not (> 0 and var quota))
-            return;
-        var free = quota - Shards.Sum(server => server.StateMachine.MemoryBytes);
-        foreach (var server in Shards)
-        {
-            var ownQuota = Math.Max(1, free + server.StateMachine.MemoryBytes);
-            server.Settings.Limits = server.Limits with { MaxStoreBytes = ownQuota };
-        }
+        var groups = Shards.Append(_controller).Select(server => server.Replica.Raft.Configuration);
+        var members = groups.Append(_news.Members).SelectMany(group => group.Members);
+        return _options.Others.Append(Node.Options.Address).Union(members.Select(member => member.Address));
     }
 
     private async Task ReadMapAsync()
     {
         var raft = _controller.Replica.Raft;
-        if (raft.Configuration.Find(raft.Id) is null)
+        _clerk.TryServers([.. KnownAddresses()]);
+        if (!IsInController)
             Learn(await _clerk.GetShardMapAsync());
         else if (_controller.StateMachine.Read(ShardMap.Key) is not { } bytes)
             await CreateMapAsync(raft);
-        else if (!bytes.Span.SequenceEqual(_bytes.Span))
+        else if (HasControllerBegun && !bytes.Span.SequenceEqual(_bytes.Span))
             Learn(ShardMap.Decode(bytes));
     }
 
@@ -255,6 +304,8 @@ public sealed partial class ShardHost : IDisposable
     {
         if (map is null || map.Version <= Map?.Version)
             return;
+        // From now on, the health check must ask each shard whether it misses this node.
+        ReplicaOf(map.Shards.Count);
         Map = map;
         _bytes = map.Encode();
         // A node without data hands out the map, too. Its clients must learn to which cluster that map belongs.

@@ -7,26 +7,34 @@ namespace RaftKv.Sharding;
 internal static class ShardPlacement
 {
     /// <summary>Spreads the replicas evenly over the nodes that stay.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="silent">Nodes that get a shard only if no other node can take it.</param>
+    /// <param name="copies">The number of each shard's replicas; <see langword="null"/>: as many as it has.</param>
     /// <exception cref="KvRejectedException">There are too few nodes.</exception>
-    public static ShardMap Balance(ShardMap map)
+    public static ShardMap Balance(ShardMap map, IReadOnlyList<int>? silent = null, int? copies = null)
     {
+        silent ??= [];
+        if (copies > map.Nodes.Count(node => !node.IsLeaving))
+            throw new KvRejectedException($"{copies} copies of a shard need {copies} nodes. Add nodes first.");
         var load = map.Nodes.Where(node => !node.IsLeaving).ToDictionary(node => node.Id, _ => 0);
         var shards = map.Shards.Select(nodes => nodes.Where(load.ContainsKey).ToList()).ToArray();
         foreach (var node in shards.SelectMany(nodes => nodes))
             load[node]++;
         for (var i = 0; i < shards.Length; i++)
         {
-            if (map.Shards[i].Count > load.Count)
+            var wanted = copies ?? map.Shards[i].Count;
+            if (wanted > load.Count)
                 throw new KvRejectedException(
-                    $"Shard {i + 1} has {map.Shards[i].Count} replicas, but only {load.Count} nodes would be left.");
-            while (shards[i].Count < map.Shards[i].Count)
-                Add(shards[i], Least(load, node => !shards[i].Contains(node)));
+                    $"Shard {i + 1} has {wanted} replicas, but only {load.Count} nodes would be left.");
+            while (shards[i].Count < wanted)
+                Add(shards[i], load.Keys.Except(shards[i]).MinBy(Burden));
+            while (shards[i].Count > wanted)
+                Remove(shards[i], shards[i].MaxBy(Burden));
         }
 
         while (Find() is var (shard, from, to))
         {
-            shard.Remove(from);
-            load[from]--;
+            Remove(shard, from);
             Add(shard, to);
         }
 
@@ -38,14 +46,47 @@ internal static class ShardPlacement
             load[node]++;
         }
 
+        void Remove(List<int> shard, int node)
+        {
+            shard.Remove(node);
+            load[node]--;
+        }
+
+        (bool IsSilent, int Shards, int Id) Burden(int node) => (silent.Contains(node), load[node], node);
+
         (List<int> Shard, int From, int To)? Find()
         {
-            var (most, least) = (load.MaxBy(node => (node.Value, -node.Key)).Key, Least(load, _ => true));
+            var (most, least) = (load.MaxBy(node => (node.Value, -node.Key)).Key, load.Keys.MinBy(Burden));
             return load[most] - load[least] > 1
                 ? (Array.Find(shards, nodes => nodes.Contains(most) && !nodes.Contains(least))!, most, least)
                 : null;
         }
     }
+
+    /// <summary>Gives a node all shards of another one. A map that shows this already stays as it is.</summary>
+    /// <exception cref="KvRejectedException">Both nodes have a copy of the same shard.</exception>
+    public static ShardMap Replace(ShardMap map, int old, ShardNode successor)
+    {
+        if (map.Shards.Any(nodes => nodes.Contains(old) && nodes.Contains(successor.Id)))
+        {
+            throw new KvRejectedException(
+                $"Node {successor.Id} has some shards of node {old} already. Run `shards leave {old}` first.");
+        }
+
+        // A node whose address has passed to its successor serves no shard any more.
+        var others = map.Nodes
+            .Where(node => node.Id != successor.Id && (node.Id != old || node.Address != successor.Address))
+            .Select(node => node.Id == old ? node with { IsLeaving = true } : node);
+        return map with
+        {
+            Nodes = [.. others.Append(successor).OrderBy(node => node.Id)],
+            Shards = [.. map.Shards.Select(ids => ids.Select(id => id == old ? successor.Id : id).Order().ToArray())],
+        };
+    }
+
+    /// <summary>The nodes to which the next map gives a shard that they do not have.</summary>
+    public static IEnumerable<int> Receivers(ShardMap map, ShardMap next) =>
+        next.Shards.Zip(map.Shards).SelectMany(shard => shard.First.Except(shard.Second)).Distinct().Order();
 
     /// <summary>Takes the move of a shard back, because one of its new nodes has no room for it.</summary>
     /// <param name="map">The map.</param>
@@ -80,6 +121,8 @@ internal static class ShardPlacement
     /// </summary>
     public static IReadOnlyList<MemberChange> Changes(ShardMap map, int shard, Configuration members)
     {
+        if (Displacements(map, shard, members) is { Count: > 0 } displacements)
+            return displacements;
         var wanted = map.Nodes.Where(node => map.Shards[shard - 1].Contains(node.Id)).ToArray();
         var present = members.Members.ToDictionary(member => ReplicaId.NodeOf(member.Id).Value);
         var changes = new List<MemberChange>();
@@ -106,6 +149,12 @@ internal static class ShardPlacement
         return changes;
     }
 
-    private static int Least(Dictionary<int, int> load, Func<int, bool> isPossible) =>
-        load.Where(node => isPossible(node.Key)).MinBy(node => (node.Value, node.Key)).Key;
+    /// <summary>Removes the replaced members whose addresses their successors need.</summary>
+    public static IReadOnlyList<MemberChange> Displacements(ShardMap map, int shard, Configuration members) =>
+    [
+        .. from member in members.Members
+           where map.Nodes.All(node => node.Id != ReplicaId.NodeOf(member.Id).Value)
+           where map.Nodes.Any(node => node.Address == member.Address && map.Shards[shard - 1].Contains(node.Id))
+           select new MemberChange(MemberChangeKind.Remove, member.Id),
+    ];
 }

@@ -11,17 +11,38 @@ namespace RaftKv.Sharding;
 /// <summary>
 /// One shard on one node. Its leader changes the members of the shard until they are those of the map, or changes the
 /// map if a node has no room. The other nodes ask the members whether they have become one, or are one no longer.
+/// A node accepts a shard only if its heap can hold it beside the shards that it has, and those on their way.
 /// </summary>
 internal sealed class ShardReplica(ShardHost host, int shard)
 {
     private readonly BackgroundJob _following = new(host.Background);
-    private bool _isVoter;
+
+    // Whether the shard counts on a vote for which this node lacks the data; null: its leader has not said so yet.
+    private bool? _owesVote;
+
+    // The memory of the shard's keys when it set out for this node; 0: it is not on its way; null: unknown.
+    private long? _arrivingBytes;
 
     /// <summary>The server; <see langword="null"/> if the shard does not run here.</summary>
     public KvServer? Server { get; private set; }
 
     /// <summary>Whether the shard counts on the vote of this replica, which has no data.</summary>
-    public bool HasLostData => _isVoter && Server is { Replica.Raft.IsBlank: true };
+    public bool HasLostData => _owesVote == true && IsBlank;
+
+    /// <summary>Whether this node cannot vote in the shard, and cannot rule out that the shard counts on it.</summary>
+    public bool MayOweVote => _owesVote != false && !Votes;
+
+    /// <summary>The memory that the shard will still take here; <see langword="null"/> while that is unknown.</summary>
+    public long? MissingBytes => (Server, _arrivingBytes) switch
+    {
+        (null, var bytes) => bytes ?? 0,
+        (_, null) => null,
+        ({ } server, { } bytes) => Math.Max(0, bytes - server.Memory.ShardBytes),
+    };
+
+    private bool IsBlank => Server is { Replica.Raft.IsBlank: true };
+
+    private bool Votes => Server?.Replica.Raft is { } raft && raft.Configuration.IsVoter(raft.Id);
 
     /// <summary>Starts the server.</summary>
     /// <param name="id">The id of the replica.</param>
@@ -31,7 +52,8 @@ internal sealed class ShardReplica(ShardHost host, int shard)
         if (start == FirstStart.Joins)
             Moments.Reach(Moment.ShardArrives);
         var (group, options) = (host.GroupOf(shard), host.Options);
-        var replica = options.Replica with { Raft = options.Replica.Raft with { Id = id }, FirstStart = start };
+        var replica = host.ReplicaOptions;
+        replica = replica with { Raft = replica.Raft with { Id = id }, FirstStart = start };
         Server = await KvServer.StartAsync(
             host.Node, group, replica, options.KeyValue,
             options.Observer is { } observer ? machine => observer(group, machine) : null);
@@ -47,6 +69,12 @@ internal sealed class ShardReplica(ShardHost host, int shard)
         try
         {
             var isWanted = map.Shards[shard - 1].Contains(host.Node.Options.Id.Value);
+            if (Votes || (!isWanted && !IsBlank))
+            {
+                _owesVote = false;
+                _arrivingBytes = 0;
+            }
+
             if (Server is { Replica: { Raft: { Role: Role.Leader } raft } replica })
             {
                 if (FindSmallLearner(map, replica) is var (node, lack))
@@ -59,7 +87,8 @@ internal sealed class ShardReplica(ShardHost host, int shard)
                     await replica.ChangeMembershipAsync(changes);
                 }
             }
-            else if (isWanted != Server is not null || Server?.Replica.Raft.Leader == NodeId.None)
+            else if (isWanted != Server is not null || Server?.Replica.Raft.Leader == NodeId.None
+                || _owesVote is null || MissingBytes is null)
             {
                 await CheckMembershipAsync(isWanted);
             }
@@ -92,10 +121,12 @@ internal sealed class ShardReplica(ShardHost host, int shard)
         var members = await host.MembersOfAsync(shard);
         var own = members.Members.FirstOrDefault(
             member => ReplicaId.NodeOf(member.Id) == host.Node.Options.Id).Id;
-        _isVoter = members.IsVoter(own);
+        // A learner that has its data may hear of its promotion a little later than this.
+        if (Server is null || IsBlank || _owesVote != false)
+            _owesVote = members.IsVoter(own);
         if (Server is null)
         {
-            if (isWanted && own != NodeId.None)
+            if (isWanted && own != NodeId.None && await TryReserveAsync(members, own))
                 await StartAsync(own, FirstStart.Joins);
         }
         else if (Server.Replica.Raft.Id is var id && own != id && members.HighestId >= id)
@@ -103,9 +134,37 @@ internal sealed class ShardReplica(ShardHost host, int shard)
             // The members never use this id again, so nobody needs its votes.
             var server = Server;
             Server = null;
+            _arrivingBytes = 0;
             Moments.Reach(Moment.ShardLeaves);
             await host.Node.DeleteGroupAsync(host.GroupOf(shard));
             server.Dispose();
         }
+        else
+        {
+            // The node has restarted while the shard was on its way.
+            _arrivingBytes ??= await MeasureAsync(members);
+        }
     }
+
+    /// <summary>Reserves the memory for a shard that shall come here. Without enough, it takes the move back.</summary>
+    private async Task<bool> TryReserveAsync(Configuration members, NodeId own)
+    {
+        // The node has lost its directory. Only a running replica can show that to the leader.
+        if (members.IsVoter(own))
+            return true;
+        if (await MeasureAsync(members) is not { } bytes || host.PromisedBytes is not { } promised)
+            return false;
+        if (NodeRoom.LackOfHeap(host.Node.Memory.Policy, promised + bytes) is not { } lack)
+        {
+            _arrivingBytes = bytes;
+            return true;
+        }
+
+        if (!host.HasFormerShard)
+            await host.TakeMoveBackAsync(shard, members, host.Node.Options.Id.Value, lack);
+        return false;
+    }
+
+    private async Task<long?> MeasureAsync(Configuration members) =>
+        host.Node.Memory.LimitBytes == 0 ? 0 : await host.MemoryOfAsync(shard, members);
 }

@@ -20,6 +20,9 @@ public readonly record struct ServiceId(ushort Value)
     /// <summary>Empty messages by which a node tells its leaders that its heap is full. Since protocol 6.</summary>
     internal static ServiceId FullHeap => new(8);
 
+    /// <summary>The leader of a sharded store's controller tells the other nodes who its members are.</summary>
+    internal static ServiceId ControllerMembers => new(12);
+
     /// <summary>Takes each <see cref="ArrivalReport"/>. Since protocol 8.</summary>
     internal static ServiceId Arrivals => new(9);
 }

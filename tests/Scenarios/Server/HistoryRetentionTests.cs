@@ -20,7 +20,7 @@ public sealed class HistoryRetentionTests
         var put = KvRequest.Put("key", KvCommands.Bytes("value"));
         var visible = rig.Execute(put).Revision;
         var machine = rig.InMemory;
-        var retention = new HistoryRetention(options, machine, memory: null!, _time);
+        var retention = new HistoryRetention(options, machine, memory: null!, new LiveSettings(options.Limits), _time);
         var next = KvCommandCodec.Encode(rig.Own(KvCommands.Of(put, number: 100, first: 100)));
         IAppliesInSlices<KvResult> slices = machine;
         machine.ShowChanges = unseen => unseen;

@@ -133,6 +133,9 @@ public class CodecTests
                 MaxSessions = 10,
                 Faults = ["a fault"],
                 Warnings = ["a warning", "another"],
+                ShardMemoryBytes = 35,
+                NodeMemoryBytes = 36,
+                Groups = (39, 38),
                 IsShortOfMemory = true,
                 HasLostFiles = true,
             };

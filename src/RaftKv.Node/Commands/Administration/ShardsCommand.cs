@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text.Json.Nodes;
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sharding;
@@ -11,50 +12,125 @@ namespace RaftKv.Node.Commands;
 /// <summary><c>client shards</c>: shows and changes which nodes have which shards.</summary>
 internal static class ShardsCommand
 {
-    public static Command Create(ClientOptions options)
+    private const string Description = "Show and change which nodes have which shards.";
+
+    private delegate Task<ShardMap> Run(ShardAdministrator shards, ParseResult parsed, CancellationToken cancellation);
+
+    public static Command Create(ClientOptions options) => new("shards", Description)
+    {
+        Create(
+            options, new("status", "Print the shards of each node. Exit with 1 unless all are as assigned."),
+            (shards, _, cancellationToken) => shards.ReadAsync(cancellationToken)),
+        CreateJoin(options),
+        CreateLeave(options),
+        CreateReplace(options),
+        CreateMove(options),
+        CreateBalance(options),
+    };
+
+    private static AdministrationCommand CreateJoin(ClientOptions options)
     {
         var (id, address) = (NodeArgument.Id(), NodeArgument.Address());
+        return CreateChange(
+            options, new("join", "Give a new node its part of the shards.") { id, address },
+            async (shards, parsed, cancellationToken) =>
+            {
+                var node = new ShardNode(parsed.GetValue(id), $"{parsed.GetValue(address)}");
+                await RequireAnswerAsync(options, parsed, node, cancellationToken);
+                return await shards.JoinAsync([node], cancellationToken);
+            });
+    }
+
+    private static AdministrationCommand CreateLeave(ClientOptions options)
+    {
         var leaving = new Argument<int[]>("ID") { Description = "The nodes.", Arity = ArgumentArity.OneOrMore };
+        return CreateChange(
+            options, new("leave", "Move all shards away from nodes, so that they can be stopped.") { leaving },
+            async (shards, parsed, cancellationToken) =>
+            {
+                var ids = parsed.GetValue(leaving)!;
+                var error = parsed.InvocationConfiguration.Error;
+                var before = await shards.ReadAsync(cancellationToken);
+                var controller = await shards.ReadControllerAsync(cancellationToken);
+                foreach (var id in ids.Except(before.Nodes.Select(node => node.Id)))
+                    await error.WriteLineAsync($"Warning: node {id} has left already, or has never joined.");
+                var after = await shards.LeaveAsync(ids, cancellationToken);
+                foreach (var id in ids.Intersect(controller.Members.Select(member => member.Id.Value)))
+                {
+                    await error.WriteLineAsync(
+                        $"Warning: node {id} is still in the controller. Before you stop it, give its place to "
+                        + $"another node with `shards replace {id} ID ADDRESS`.");
+                }
+
+                return after;
+            });
+    }
+
+    private static AdministrationCommand CreateReplace(ClientOptions options)
+    {
+        var old = new Argument<int>("OLD")
+        {
+            Description = "The id of the node to replace. It may be down.",
+            CustomParser = NumberOption.Parser("OLD", 1, int.MaxValue),
+        };
+        var id = NodeArgument.Id("The id of the node that takes its place.");
+        var address = NodeArgument.Address();
+        return CreateChange(
+            options,
+            new("replace", "Give a node the shards of another, and its place in the controller.") { old, id, address },
+            async (shards, parsed, cancellationToken) =>
+            {
+                var node = new ShardNode(parsed.GetValue(id), $"{parsed.GetValue(address)}");
+                await RequireAnswerAsync(options, parsed, node, cancellationToken);
+                return await shards.ReplaceAsync(parsed.GetValue(old), node, cancellationToken);
+            });
+    }
+
+    private static AdministrationCommand CreateMove(ClientOptions options)
+    {
         var shard = new Argument<int>("SHARD") { Description = "The shard." };
         var nodes = new Argument<int[]>("ID")
         {
-            Description = "All nodes that should have the shard.",
+            Description = "All nodes that should have the shard. The other nodes delete their copies.",
             Arity = ArgumentArity.OneOrMore,
         };
-        return new Command("shards", "Show and change which nodes have which shards.")
+        return CreateChange(
+            options, new("move", "Move a shard to other nodes.") { shard, nodes },
+            (shards, parsed, cancellationToken) => shards.MoveAsync(
+                parsed.GetValue(shard), parsed.GetValue(nodes)!, cancellationToken));
+    }
+
+    private static AdministrationCommand CreateBalance(ClientOptions options)
+    {
+        var copies = NumberOption.CreateOptional(
+            "--copies", "Give each shard this many copies. Without it, each keeps its number.", 1,
+            Configuration.MaxMembers);
+        return CreateChange(
+            options, new("balance", "Spread the shards evenly over the nodes.") { copies },
+            (shards, parsed, cancellationToken) => shards.SpreadAsync(parsed.GetValue(copies), cancellationToken));
+    }
+
+    private static AdministrationCommand CreateChange(ClientOptions options, AdministrationCommand command, Run run)
+    {
+        var force = new Option<bool>("--force")
         {
-            Create(
-                options, new("status", "Print the shards of each node. Exit with 1 unless all are as assigned."),
-                (shards, _, cancellationToken) => shards.ReadAsync(cancellationToken)),
-            Create(
-                options, new("join", "Give a new node its part of the shards.") { id, address },
-                async (shards, parsed, cancellationToken) =>
-                {
-                    var node = new ShardNode(parsed.GetValue(id), $"{parsed.GetValue(address)}");
-                    await RequireAnswerAsync(options, parsed, node, cancellationToken);
-                    return await shards.JoinAsync([node], cancellationToken);
-                }),
-            Create(
-                options, new("leave", "Move all shards away from nodes, so that they can be stopped.") { leaving },
-                (shards, parsed, cancellationToken) => shards.LeaveAsync(parsed.GetValue(leaving)!, cancellationToken)),
-            Create(
-                options, new("move", "Move a shard to other nodes.") { shard, nodes },
-                (shards, parsed, cancellationToken) => shards.MoveAsync(
-                    parsed.GetValue(shard), parsed.GetValue(nodes)!, cancellationToken)),
-            Create(
-                options, new("balance", "Spread the shards evenly over the nodes."),
-                (shards, _, cancellationToken) => shards.BalanceAsync(cancellationToken)),
+            Description = "Move the shards even if nodes become too full for further writes.",
         };
+        command.Add(force);
+        return Create(options, command, run, force);
     }
 
     private static AdministrationCommand Create(
-        ClientOptions options, AdministrationCommand command,
-        Func<ShardAdministrator, ParseResult, CancellationToken, Task<ShardMap>> run)
+        ClientOptions options, AdministrationCommand command, Run run, Option<bool>? force = null)
     {
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var clerk = options.Connect(parsed);
-            await using var shards = new ShardAdministrator(clerk);
+            await using var shards = new ShardAdministrator(clerk)
+            {
+                Force = force is not null && parsed.GetValue(force),
+                Reported = parsed.InvocationConfiguration.Error.WriteLine,
+            };
             return await PrintAsync(shards, await run(shards, parsed, cancellationToken), parsed, cancellationToken)
                 ? ExitCode.Good
                 : ExitCode.Failed;

@@ -214,9 +214,11 @@ internal sealed class StoreOracle
     {
         var most = AllChanges(new KvScan(), revision - 1)
             .Sum(change => 60L + change.Event.Key.Length + (change.Event.Previous?.Value.Length ?? 0));
-        if (!Refusals.HasLittleMemory && most < _configuration.Storage.MaxHistoryBytes / 4 * 3)
+        // The other shards of its node may leave a shard no more than an equal part.
+        var budget = _configuration.Storage.MaxHistoryBytes / Math.Max(1, _configuration.Shards);
+        if (!Refusals.HasLittleMemory && most < budget / 4 * 3)
             Fail("the history is as long as its budget", $"the leader compacts to revision {revision}, which leaves "
-                + $"at most {most} of {_configuration.Storage.MaxHistoryBytes} bytes");
+                + $"at most {most} of {budget} bytes");
     }
 
     private StoreState Write(StoreState state, KvCommand command, in KvResult result, SessionModel.Session session)

@@ -51,13 +51,13 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         var node = DrawNode(job);
         return ChangeAsync(
             job, $"let n{node} leave", administrator => administrator.LeaveAsync([node], job.Token),
-            (old, map) => IsBalanced(old, map) && Staying(map).SequenceEqual(Staying(old).Except([node])),
+            (old, map) => Staying(map).SequenceEqual(Staying(old).Except([node])),
             old => old.Shards.Any(nodes => nodes.Count > Staying(old).Except([node]).Count()));
     }
 
     public Task BalanceAsync(Job job) => ChangeAsync(
         job, "balance the shards", administrator => administrator.BalanceAsync(job.Token),
-        (old, map) => IsBalanced(old, map) && map.Nodes.SequenceEqual(old.Nodes), isImpossible: _ => false);
+        (old, map) => map.Nodes.SequenceEqual(old.Nodes), isImpossible: _ => false);
 
     public Task MoveAsync(Job job)
     {
@@ -130,10 +130,12 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         map.Nodes.Where(node => !node.IsLeaving).Select(node => node.Id);
 
     /// <summary>Whether each shard has as many copies as before, on nodes that stay and have equal loads.</summary>
-    private static bool IsBalanced(ShardMap old, ShardMap map)
+    /// <remarks>A node that has not answered may have fewer shards than the others.</remarks>
+    private static bool IsBalanced(ShardMap old, ShardMap map, IEnumerable<int> silent)
     {
-        int[] loads = [.. Staying(map).Select(node => map.Shards.Count(nodes => nodes.Contains(node)))];
-        return loads.Max() - loads.Min() <= 1 && loads.Sum() == map.Shards.Sum(nodes => nodes.Count)
+        var loads = Staying(map).ToDictionary(node => node, node => map.Shards.Count(nodes => nodes.Contains(node)));
+        return loads.Keys.Except(silent).All(node => loads[node] >= loads.Values.Max() - 1)
+            && loads.Values.Sum() == map.Shards.Sum(nodes => nodes.Count)
             && map.Shards.Select(nodes => nodes.Count).SequenceEqual(old.Shards.Select(nodes => nodes.Count));
     }
 
@@ -168,7 +170,7 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
 
     private Task JoinAsync(Job job, int node) => ChangeAsync(
         job, $"let n{node} join", administrator => administrator.JoinAsync([new(node, $"n{node}")], job.Token),
-        (old, map) => IsBalanced(old, map) && Staying(map).SequenceEqual(Staying(old).Union([node]).Order()),
+        (old, map) => Staying(map).SequenceEqual(Staying(old).Union([node]).Order()),
         isImpossible: _ => false);
 
     private Task MoveAsync(Job job, int shard, int[] nodes) => ChangeAsync(
@@ -176,22 +178,24 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         administrator => administrator.MoveAsync(shard, nodes, job.Token),
         (old, map) => map.Nodes.SequenceEqual(old.Nodes) && map.Shards.Index().All(
             each => each.Item.SequenceEqual(each.Index == shard - 1 ? nodes : old.Shards[each.Index])),
-        old => shard > configuration.Shards || nodes.Length == 0 || nodes.Except(Staying(old)).Any());
+        old => shard > configuration.Shards || nodes.Length == 0 || nodes.Except(Staying(old)).Any(),
+        balances: false);
 
     private async Task ChangeAsync(
         Job job, string text, Func<ShardAdministrator, Task<ShardMap>> change, Func<ShardMap, ShardMap, bool> isDone,
-        Func<ShardMap, bool> isImpossible)
+        Func<ShardMap, bool> isImpossible, bool balances = true)
     {
         job.Announce(text);
         var (first, changes, isAlone) = (Math.Max(0, _maps.Count - 1), ++_changes, _openChanges++ == 0);
-        await using var administrator = new ShardAdministrator(job.Clerk);
+        // Without the administrator's check of their room, the nodes must protect themselves.
+        await using var administrator = new ShardAdministrator(job.Clerk) { Force = true };
         try
         {
             var map = await change(administrator);
             job.Outcome = $": {Text(map)}";
             job.Require(
                 IsAmong(map, first + 1)
-                    && _maps.Skip(first).Zip(_maps.Skip(first + 1)).Any(pair => isDone(pair.First, pair.Second)),
+                    && _maps.Skip(first).Zip(_maps.Skip(first + 1)).Any(IsDone),
                 Property, $"returns {Text(map)} after {string.Join("; ", _maps.Skip(first).Select(Text))}");
             // Otherwise a leader with an older map may have moved a shard again.
             if (configuration.Operations is { IsFaultFree: true } && isAlone && changes == _changes)
@@ -203,8 +207,15 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         {
             _openChanges--;
             job.MayBeRejected = _maps.Skip(first).Any(isImpossible) || _maps.Skip(first).Zip(_maps.Skip(first + 1))
-                .Any(pair => isDone(pair.First, pair.Second) && IsTakenBack(pair.Second));
+                .Any(pair => IsDone(pair) && IsTakenBack(pair.Second));
             throw;
+        }
+
+        bool IsDone((ShardMap Old, ShardMap Next) step)
+        {
+            var silent = configuration.Operations is { IsFaultFree: true } ? [] : administrator.Silent;
+            return isDone(step.Old, step.Next)
+                && (!balances || IsBalanced(step.Old, step.Next, silent.Select(node => node.Id)));
         }
     }
 }

@@ -74,7 +74,7 @@ public sealed class KvServer : IDisposable
         _requests = new RequestsInProgress(_proposer.ProposeAsync);
 
         // Maintenance, and the class that builds on it
-        var retention = new HistoryRetention(options, machine, Memory, time);
+        var retention = new HistoryRetention(options, machine, Memory, Settings, time);
         var comparison = new StateComparison(
             replica, channels, upgrades, _proposer, time, options.CompareStatesEvery,
             node.Platform.Logging.CreateLogger("RaftKv.Replica"));
@@ -233,6 +233,14 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Lets clients reach this store under the number of another group, too.</summary>
     internal void ServeAs(GroupId group) => Node.Rpc.Register(new Route(ServiceId.KeyValue, group), _service);
+
+    /// <summary>Changes a shard's part of the history. Even an idle shard then gives up what exceeds it.</summary>
+    internal void LimitHistory(long bytes)
+    {
+        Settings.HistoryShareBytes = bytes;
+        if (StateMachine.HistoryBytes > bytes)
+            _maintenance.ScheduleCheck();
+    }
 
     /// <summary>Executes a command like one from a Clerk, for a caller on the server's own loop.</summary>
     public ValueTask<KvReply> ExecuteAsync(KvCommand command) => ExecuteInNodeAsync(command, reader: null);

@@ -48,8 +48,11 @@ internal sealed class StoreOwner(
         (hosted?.WithWarnings(status) ?? warnings.AddTo(status)) with
         {
             StoreBytes = machine.UsedBytes,
-            MaxStoreBytes = settings.Limits.MaxStoreBytes,
+            // A controller stands for its node, whose shards share the quota.
+            MaxStoreBytes = settings.IsController ? machine.QuotaBytes : settings.Limits.MaxStoreBytes,
             Sessions = machine.SessionCount,
             MaxSessions = settings.Limits.MaxSessions,
+            ShardMemoryBytes = memory.ShardBytes,
+            NodeMemoryBytes = settings.IsController ? account.LimitBytes : 0,
         };
 }

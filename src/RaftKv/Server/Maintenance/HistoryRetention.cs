@@ -7,7 +7,8 @@ namespace RaftKv.Server;
 /// Says which history the options no longer want. Every member notes when it reached its revisions, so that a new
 /// leader need not wait for a whole period.
 /// </summary>
-internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine, MemoryGuard memory, TimeProvider time)
+internal sealed class HistoryRetention(
+    KvOptions options, KvStateMachine machine, MemoryGuard memory, LiveSettings settings, TimeProvider time)
 {
     /// <summary>The time between two notes. As in etcd, it is a tenth of the period, and at most 6 minutes.</summary>
     private readonly TimeSpan _noteInterval = new(Math.Min(options.KeepHistoryFor.Ticks, TimeSpan.TicksPerHour) / 10);
@@ -24,7 +25,7 @@ internal sealed class HistoryRetention(KvOptions options, KvStateMachine machine
     {
         get
         {
-            var most = options.MaxHistoryBytes;
+            var most = settings.HistoryShareBytes ?? options.MaxHistoryBytes;
             var revision = most > 0 && (machine.HistoryBytes > most || memory.IsHistoryTooLarge)
                 ? Math.Max(_expired, machine.History.RevisionWithin(Math.Min(most, machine.HistoryBytes) / 4 * 3))
                 : _expired;

@@ -33,6 +33,9 @@ internal sealed class MemoryGuard(
     /// <summary>The memory that this voter has for the store.</summary>
     public long ShareBytes => ShareOf(Policy, HasLargeShare);
 
+    /// <summary>The memory of this shard's keys; 0 in a store without shards.</summary>
+    public long ShardBytes => node.Options.NodesReturn ? State.KeysBytes : 0;
+
     /// <summary>Whether the leader must compact the history, because its index has filled its part.</summary>
     public bool IsHistoryTooLarge =>
         !machine.HistoryCounts && Policy is { LimitBytes: > 0 } policy

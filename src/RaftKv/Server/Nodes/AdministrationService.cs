@@ -230,6 +230,7 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
             Hashes = replica.StateHashes,
             HasLostFiles = raft.IsWithdrawn,
             Incarnation = node.Incarnation,
+            Groups = node.GroupCount > 1 ? (node.GroupCount, node.LedGroupCount) : default,
             Refused = node.RefusedServers.Latest,
             Followers =
             [

@@ -3,8 +3,8 @@ using RaftKv.Consensus;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Spreads the leaders of many groups over their nodes. If this node leads at least two groups more than another node,
-/// it lets that one lead one of them. It looks again after ten election time-outs, so that load moves slowly.
+/// Spreads the leaders of many groups over their nodes. While this node leads at least two groups more than another
+/// node, it hands them over, one at a time. It looks again after ten election timeouts.
 /// </summary>
 /// <remarks>
 /// A successor may reach the leader but no majority. Then each hand-over costs the group an election, and the
@@ -15,67 +15,122 @@ internal sealed class LeaderBalance : IDisposable
     private const int IntervalInElectionTimeouts = 10;
     private const int TriesWithoutBackoff = 2;
     private const int DoublingsMost = 6;
+    private const int PollsInElectionTimeout = 10;
 
     private readonly IReadOnlyDictionary<GroupId, IReplica> _groups;
+    private readonly TimeProvider _time;
     private readonly TimeSpan _interval;
     private readonly Func<NodeId, NodeId> _nodeOf;
+    private readonly Func<GroupId, MemberChannels> _channelsOf;
     private readonly ITimer _timer;
-    private (IReplica Replica, NodeId Successor)? _last;
+    private HandOver? _last;
     private int _tries;
+    private bool _isDisposed;
 
     public LeaderBalance(
-        IReadOnlyDictionary<GroupId, IReplica> groups, TimeProvider time, Func<NodeId, NodeId> nodeOf)
+        IReadOnlyDictionary<GroupId, IReplica> groups, TimeProvider time, Func<NodeId, NodeId> nodeOf,
+        Func<GroupId, MemberChannels> channelsOf)
     {
-        (_groups, _nodeOf) = (groups, nodeOf);
+        _groups = groups;
+        _time = time;
+        _nodeOf = nodeOf;
+        _channelsOf = channelsOf;
         _interval = IntervalInElectionTimeouts * groups.Values.Max(replica => replica.ElectionTimeout);
         _timer = time.CreateTimer(_ => OnTimer(), null, _interval, Timeout.InfiniteTimeSpan);
     }
 
-    /// <summary>Finds the group to hand over, and its next leader.</summary>
-    /// <param name="groups">The groups of this node.</param>
-    /// <param name="nodeOf">Returns the node of a replica.</param>
-    /// <returns>The replica and the next leader; <see langword="null"/> if the leaders are spread evenly.</returns>
-    public static (IReplica Replica, NodeId Successor)? Find(
-        IReadOnlyCollection<IReplica> groups, Func<NodeId, NodeId> nodeOf)
-    {
-        var leaders = new Dictionary<NodeId, int>();
-        foreach (var replica in groups)
-        {
-            var leader = nodeOf(replica.Raft.Leader);
-            leaders[leader] = leaders.GetValueOrDefault(leader) + 1;
-        }
-
-        (IReplica Replica, NodeId Successor)? best = null;
-        var fewest = int.MaxValue;
-        foreach (var replica in groups)
-        {
-            if (replica.Raft is not { Role: Role.Leader } raft)
-                continue;
-            foreach (var follower in raft.Followers)
-            {
-                var count = leaders.GetValueOrDefault(nodeOf(follower.Id));
-                // A successor that is slow to take over would stop the group for as long.
-                if (count < fewest && count <= leaders[nodeOf(raft.Id)] - 2 && raft.Configuration.IsVoter(follower.Id)
-                    && follower.Condition == NoticeKind.FollowerReplicates && follower.Match >= raft.CommitIndex)
-                    (best, fewest) = ((replica, follower.Id), count);
-            }
-        }
-
-        return best;
-    }
+    /// <summary>The most groups that a node may lead if it shall get another one from this node.</summary>
+    private int MostOfSuccessor => _groups.Values.Count(replica => replica.Raft.Role == Role.Leader) - 2;
 
     /// <inheritdoc/>
-    public void Dispose() => _timer.Dispose();
-
-    private void OnTimer()
+    public void Dispose()
     {
-        IReplica[] groups = [.. _groups.OrderBy(group => group.Key).Select(group => group.Value)];
-        var next = Find(groups, _nodeOf);
+        _isDisposed = true;
+        _timer.Dispose();
+    }
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void OnTimer()
+    {
+        var next = await ChooseAsync();
         _tries = next is not null && next == _last ? _tries + 1 : 1;
         _last = next;
-        if (next is var (replica, successor))
-            _ = replica.TransferAsync(successor);
+        // A successor may hand a group back at once, so each group moves at most once in a round.
+        var moved = new HashSet<GroupId>();
+        while (next is not null && moved.Add(next.Group) && await TryAsync(next) && next.IsCountKnown)
+            next = await ChooseAsync();
+        if (_isDisposed)
+            return;
         var doublings = Math.Clamp(_tries - TriesWithoutBackoff, 0, DoublingsMost);
         _timer.Change(_interval * (1 << doublings), Timeout.InfiniteTimeSpan);
+    }
+
+    /// <summary>
+    /// Asks the possible successors how many groups they lead. This node sees only the groups that it shares with
+    /// them. By that count, every node of a large store would lead too many, and the leaders would never rest.
+    /// </summary>
+    /// <returns><see langword="null"/> if the leaders are spread evenly.</returns>
+    private async Task<HandOver?> ChooseAsync()
+    {
+        var questions = Candidates().Select(each => (each.Node, Answer: AskAsync(each))).ToArray();
+        var counts = new Dictionary<NodeId, (int All, int Led)>();
+        foreach (var (node, answer) in questions)
+        {
+            if (await answer is { IsStarting: false } status && status.Groups.Led <= MostOfSuccessor)
+                counts[node] = status.Groups;
+        }
+
+        // The groups have gone on meanwhile.
+        var best = Candidates().Where(each => counts.ContainsKey(each.Node))
+            .MinBy(each => Math.Max(counts[each.Node].Led, SharedGroupsLedBy(each.Node)));
+        return best is null ? null : best with { IsCountKnown = counts[best.Node].All > 0 };
+    }
+
+    /// <summary>One possible hand-over for each node that may lead too few groups.</summary>
+    private IEnumerable<HandOver> Candidates()
+    {
+        var possible =
+            from entry in _groups.OrderBy(entry => entry.Key)
+            let raft = entry.Value.Raft
+            where raft.Role == Role.Leader && !entry.Value.IsStopped
+            from follower in raft.Followers
+            where CanTakeOverAtOnce(follower, raft)
+            select new HandOver(entry.Key, entry.Value, follower.Id, _nodeOf(follower.Id));
+        return possible.DistinctBy(each => each.Node).Where(each => SharedGroupsLedBy(each.Node) <= MostOfSuccessor);
+    }
+
+    /// <summary>A successor that is slow to take over would stop the group for as long.</summary>
+    private static bool CanTakeOverAtOnce(Progress follower, Raft leader) => leader.Configuration.IsVoter(follower.Id)
+        && follower.Condition == NoticeKind.FollowerReplicates && follower.Match >= leader.CommitIndex;
+
+    private int SharedGroupsLedBy(NodeId node) => _groups.Values.Count(replica => _nodeOf(replica.Raft.Leader) == node);
+
+    private Task<ServerStatus?> AskAsync(HandOver candidate)
+    {
+        var raft = candidate.Replica.Raft;
+        var successor = raft.Configuration.Find(candidate.Successor)!.Value;
+        return _channelsOf(candidate.Group).AskStatusAsync(successor, raft.Options.MemberCallTimeout);
+    }
+
+    /// <returns>Whether the successor has won its election.</returns>
+    private async Task<bool> TryAsync(HandOver handOver)
+    {
+        var replica = handOver.Replica;
+        if (await replica.TransferAsync(handOver.Successor) != TransferStatus.Done)
+            return false;
+        for (var poll = 0; poll < PollsInElectionTimeout && !replica.IsStopped; poll++)
+        {
+            await Task.Delay(replica.ElectionTimeout / PollsInElectionTimeout, _time);
+            if (replica.Raft.Leader != NodeId.None)
+                break;
+        }
+
+        return replica.Raft.Leader == handOver.Successor;
+    }
+
+    private sealed record HandOver(GroupId Group, IReplica Replica, NodeId Successor, NodeId Node)
+    {
+        /// <summary>False for a node before 0.10.0. It may lead enough groups, so it gets one in each round.</summary>
+        public bool IsCountKnown { get; init; }
     }
 }

@@ -115,6 +115,8 @@ public sealed class RaftNode : IDisposable
 
     internal int GroupCount => _groups.Count;
 
+    internal int LedGroupCount => _groups.Values.Count(replica => replica.Raft.Role == Role.Leader);
+
     internal NodePlatform Platform => _platform;
 
     internal TimeProvider Time => _platform.Time;
@@ -235,6 +237,7 @@ public sealed class RaftNode : IDisposable
                 Links.Send(group, message, replica!.Raft.Configuration, _incarnation?.Stamp ?? default))
         {
             MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
+            NodesReturn = _options.NodesReturn,
             WhyUnreachable = Links.WhyUnreachable,
             TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
             MayApply = entry => !keepsIncarnation || _incarnation?.MayApply(entry) != false,
@@ -262,7 +265,7 @@ public sealed class RaftNode : IDisposable
             ((IReplica)replica).Gone(NodeId.None);
         Links.DialVotersIfLearner(replica.Raft);
         if (_groups.Count > 1 && _options.SpreadLeaders)
-            _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf);
+            _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each));
         return replica;
     }
 

@@ -137,7 +137,9 @@ internal sealed class ReplicaNotices(
         _loggedConfiguration = raft.Configuration;
         Moments.Reach(Moment.MembersChanged);
         Changed?.Invoke();
-        if (raft.IsRemoved)
+        if (raft.IsRemoved && peers.NodesReturn)
+            ReplicaLog.Noticed(logger, LogLevel.Information, name, "leaves this group, and goes on in its other ones");
+        else if (raft.IsRemoved)
             ReplicaLog.Removed(logger, name, raft.ConfigurationIndex);
     }
 

@@ -9,6 +9,9 @@ internal sealed record ReplicaPeers(SendToPeer Send)
     /// <summary>The largest command that fits into a message.</summary>
     public int MaxCommandBytes { get; init; } = int.MaxValue;
 
+    /// <summary>Whether the node goes on when it leaves this group, as it does with shards.</summary>
+    public bool NodesReturn { get; init; }
+
     /// <summary>Says why no message reaches a peer; <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; init; } = static _ => null;
 

@@ -20,6 +20,9 @@ internal sealed class LiveSettings(KvLimits limits)
     /// <summary>The limits that apply while this server leads. The shards of a node share its quota anew.</summary>
     public KvLimits Limits { get; set; } = limits;
 
+    /// <summary>A shard's part of the node's history; <see langword="null"/>: the store has all of it.</summary>
+    public long? HistoryShareBytes { get; set; }
+
     /// <summary>Whether the store has nothing but the map of the shards.</summary>
     public bool IsController => _whyForbidden is not null;
 

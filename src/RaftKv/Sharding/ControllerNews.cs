@@ -1,0 +1,49 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Rpc;
+using RaftKv.Server;
+using RaftKv.Wire;
+
+namespace RaftKv.Sharding;
+
+/// <summary>
+/// Tells the nodes outside the controller who its members are. All members that such a node knows may have gone, and
+/// the present ones need not share a shard with it.
+/// </summary>
+/// <param name="node">This node.</param>
+/// <param name="controller">Its replica of the controller, which may be blank.</param>
+/// <param name="route">The route of the news.</param>
+/// <param name="calls">The connections to the other nodes.</param>
+internal sealed class ControllerNews(RaftNode node, Raft controller, Route route, NodeCalls calls) : IRpcService
+{
+    private const int TimeoutsBetweenNews = 5;
+
+    private long _sentAt = node.Time.GetTimestamp();
+
+    /// <summary>The committed members of which this node has heard last.</summary>
+    public Configuration Members { get; private set; } = Configuration.Empty;
+
+    /// <summary>Ids are never used twice, so a committed configuration that has passed this node's is final.</summary>
+    public bool ShowsRemoval => Members.HighestId >= controller.Id && Members.Find(controller.Id) is null;
+
+    /// <summary>Sends the news if it is due, and if this node leads the controller.</summary>
+    public void Send(ShardMap map)
+    {
+        var members = controller.Configuration;
+        var isDue = node.Time.GetElapsedTime(_sentAt) >= TimeoutsBetweenNews * controller.Options.ElectionTimeout;
+        if (!isDue || controller.Role != Role.Leader || controller.ConfigurationIndex > controller.CommitIndex)
+            return;
+        _sentAt = node.Time.GetTimestamp();
+        foreach (var other in map.Nodes.Where(other => members.Find(new NodeId(other.Id)) is null))
+            calls.Tell(other, route, ConfigurationCodec.Encode(members));
+    }
+
+    /// <summary>A node without data ignores the news, because it cannot tell its own cluster from another.</summary>
+    public void OnRequest(in Frame request, RpcReply reply)
+    {
+        if (ConfigurationCodec.TryDecode(request.Body.ToArray(), out var members)
+            && node.Founding != 0 && members.Founding == node.Founding)
+            Members = members;
+        reply.Send(ReadOnlyMemory<byte>.Empty);
+    }
+}

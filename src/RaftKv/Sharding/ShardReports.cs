@@ -1,0 +1,52 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+
+namespace RaftKv.Sharding;
+
+/// <summary>Words the warnings and the progress of a change of the map.</summary>
+internal static class ShardReports
+{
+    /// <summary>With fewer copies, a shard has no majority after the loss of one node.</summary>
+    private const int SafeCopies = 3;
+
+    /// <summary>The warnings about the numbers of copies in the next map.</summary>
+    public static IEnumerable<string> CopyWarnings(ShardMap map, ShardMap next)
+    {
+        var changes = Enumerable.Range(1, map.Shards.Count)
+            .GroupBy(shard => (Before: map.Shards[shard - 1].Count, After: next.Shards[shard - 1].Count));
+        foreach (var shards in changes)
+        {
+            var (before, after) = shards.Key;
+            var named = Name("shard", [.. shards]);
+            if (after < before)
+                yield return $"Warning: this deletes {before - after} of the {before} copies of {named}.";
+            if (after < SafeCopies)
+            {
+                yield return $"Warning: with {after} {(after == 1 ? "copy" : "copies")}, {named} cannot survive the "
+                    + $"loss of a node. `shards balance --copies {SafeCopies}` adds copies.";
+            }
+        }
+    }
+
+    /// <summary>The nodes that must still get a shard, or else those that must agree to a removal.</summary>
+    public static IEnumerable<int> AwaitedNodes(IReadOnlyList<int> wanted, Configuration members)
+    {
+        int[] voters = [.. members.Voters.Select(voter => ReplicaId.NodeOf(voter).Value)];
+        return wanted.Except(voters).Any() ? wanted.Except(voters) : wanted;
+    }
+
+    /// <summary>Says how far the shards are.</summary>
+    public static string Progress(ShardMap map, int moving, IReadOnlyList<int> awaited, IReadOnlyList<ShardNode> silent)
+    {
+        var all = map.Shards.Count;
+        var progress = $"{all - moving} of {all} shards are in place; waiting for {Name("node", awaited)}.";
+        return string.Join(' ', silent.Select(Silence).Prepend(progress));
+    }
+
+    /// <summary>Says that a change needs a node that does not answer.</summary>
+    public static string Silence(ShardNode node) =>
+        $"Node {node.Id} does not answer at {node.Address}; start it, or use `shards replace` or `shards leave` on it.";
+
+    private static string Name(string noun, IReadOnlyList<int> numbers) =>
+        $"{noun}{(numbers.Count == 1 ? "" : "s")} {string.Join(' ', numbers)}";
+}
