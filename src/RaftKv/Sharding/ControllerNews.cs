@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Wire;
@@ -44,6 +45,6 @@ internal sealed class ControllerNews(RaftNode node, Raft controller, Route route
         if (ConfigurationCodec.TryDecode(request.Body.ToArray(), out var members)
             && node.Founding != 0 && members.Founding == node.Founding)
             Members = members;
-        reply.Send(ReadOnlyMemory<byte>.Empty);
+        reply.Send(new KvReply(KvStatus.Ok));
     }
 }
