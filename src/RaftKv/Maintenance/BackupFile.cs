@@ -33,13 +33,13 @@ internal sealed class BackupFile(IDiskFile file) : IDisposable
     private static ReadOnlySpan<byte> Magic => "RKVSHRD1"u8;
 
     /// <summary>Encodes the header of a sharded store's backup.</summary>
-    public static byte[] EncodeHeader(ShardMap map)
+    public static byte[] EncodeHeader(long mapVersion, int shards)
     {
         var bytes = new byte[HeaderBytes];
         Magic.CopyTo(bytes);
         BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(12), _versions.Newest);
-        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(16), map.Version);
-        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(24), map.Shards.Count);
+        BinaryPrimitives.WriteInt64LittleEndian(bytes.AsSpan(16), mapVersion);
+        BinaryPrimitives.WriteInt32LittleEndian(bytes.AsSpan(24), shards);
         BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(8), Crc32C.Append(0, bytes.AsSpan(12)));
         return bytes;
     }

@@ -21,5 +21,7 @@ internal sealed record SavedPart(int Shard, SnapshotId Snapshot, long Bytes, str
 /// <param name="Keys">The number of keys.</param>
 /// <param name="Revision">The revision.</param>
 /// <param name="Hash">See <see cref="KeyValue.KvStateMachine.StateHash"/>.</param>
+/// <param name="Size">What the group needs on a node.</param>
 internal sealed record VerifiedPart(
-    int Shard, SnapshotId Snapshot, long Bytes, Configuration Members, int Keys, long Revision, ulong Hash);
+    int Shard, SnapshotId Snapshot, long Bytes, Configuration Members, int Keys, long Revision, ulong Hash,
+    StoreSize Size);

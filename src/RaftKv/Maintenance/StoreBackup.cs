@@ -22,8 +22,6 @@ internal static class StoreBackup
     /// <summary>The largest revision bump.</summary>
     public const long MaxRevisionBump = 1_000 * DefaultRevisionBump;
 
-    private const int CopiedBytes = 4 << 20;
-
     /// <summary>Backs up a running store. The file gets its name when it is complete and durable.</summary>
     /// <param name="clerk">A Clerk of the store. If it has another group than the first, only that is saved.</param>
     /// <param name="disk">The directory of the file.</param>
@@ -67,32 +65,14 @@ internal static class StoreBackup
         var silent = SilentOf(endpoints).ToHashSet();
         if (ours.Group != GroupId.First || await ReadMapAsync(ours, cancellationToken) is not { } map)
             return [await SaveGroupAsync(ours, name)];
-        var (temporary, partName) = (name + TemporaryFiles.Suffix, $"{name}.part{TemporaryFiles.Suffix}");
         var parts = new List<SavedPart>();
-        try
+        await BackupWriter.WriteShardsAsync(disk, name, map.Version, map.Shards.Count, async (shard, file) =>
         {
-            using (var file = await disk.OpenAsync(temporary))
-            {
-                file.SetLength(0);
-                file.Write(0, BackupFile.EncodeHeader(map));
-                for (var shard = 1; shard <= map.Shards.Count; shard++)
-                {
-                    await using var ofShard = ShardFinder.ClerkOf(ours, map, shard);
-                    var part = await SaveGroupAsync(ofShard, partName);
-                    parts.Add(part with { Shard = shard });
-                    await AppendAsync(disk, partName, file);
-                }
-            }
-
-            await disk.RenameAsync(temporary, name);
-            await disk.FlushDirectoryAsync();
-            return parts;
-        }
-        finally
-        {
-            await disk.DeleteAsync(partName);
-            await disk.DeleteAsync(temporary);
-        }
+            await using var ofShard = ShardFinder.ClerkOf(ours, map, shard);
+            var part = await SaveGroupAsync(ofShard, file);
+            parts.Add(part with { Shard = shard });
+        });
+        return parts;
 
         // Reads from a follower if one answers, so that the leader has no extra work. A server that tells no status, or
         // has failed for another shard, comes last, because each attempt costs a whole timeout.
@@ -171,7 +151,8 @@ internal static class StoreBackup
                 var members = await ClusterBackup.ReadAsync(file, store);
                 inspect?.Invoke(store);
                 parts.Add(new(
-                    shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash));
+                    shard, file.Id, file.StreamBytes, members, store.KeyCount, store.Revision, store.StateHash,
+                    StoreSize.Of(store)));
             }
             finally
             {
@@ -184,8 +165,8 @@ internal static class StoreBackup
 
     /// <summary>
     /// Founds a new cluster with the content of a backup. Call this once on each of the first members, with the same
-    /// backup, members and bump. Each of them gets all shards. Members of the old cluster and of the new one refuse
-    /// each other. If the call fails, the disk has nothing with which a node would start.
+    /// backup, members, bump and placement. Members of the old cluster and of the new one refuse each other. If the
+    /// call fails, the disk has nothing with which a node would start.
     /// </summary>
     /// <param name="source">The directory of the backup.</param>
     /// <param name="name">The backup's file name.</param>
@@ -197,11 +178,13 @@ internal static class StoreBackup
     /// fencing tokens that clients have seen since the backup occur again.
     /// </param>
     /// <param name="edit">Changes the content of each part. Members with and without it refuse each other.</param>
+    /// <param name="placement">The nodes of each shard; <see langword="null"/>: it keeps its number of copies.</param>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     /// <exception cref="IOException">A disk fails, the disk has data, or the backup is damaged.</exception>
     public static async Task RestoreAsync(
         IDisk source, string name, KvServerOptions options, Configuration founders, IDisk disk,
-        long revisionBump = DefaultRevisionBump, Action<KvStateMachine>? edit = null)
+        long revisionBump = DefaultRevisionBump, Action<KvStateMachine>? edit = null,
+        RestorePlacement? placement = null)
     {
         StoreRestart.RequireBump(revisionBump);
         using var backup = await BackupFile.OpenAsync(source, name);
@@ -209,14 +192,19 @@ internal static class StoreBackup
             throw new ArgumentException(
                 $"The backup has shards, so the ids of nodes must be below {ReplicaId.Limit}, unlike "
                 + $"{founders.HighestId.Value}.");
+        if (backup.Shards > 0)
+            placement ??= new RestorePlacement(await VerifyAsync(source, name, options: options.KeyValue), founders);
+        var controllerBump = StoreRestart.ControllerBump(backup.MapVersion, revisionBump);
+        // Without a map, the first leader gives all shards to all nodes. Older releases restore the same cluster then.
+        var map = placement is { IsEverywhere: false } ? placement.ToMap(controllerBump + 1).Encode() : null;
         var founding = ClusterBackup.FoundingOf(
-            founders, backup.Parts.Select(part => part.Snapshot), revisionBump, isEdited: edit is not null);
+            founders, backup.Parts.Select(part => part.Snapshot), revisionBump, isEdited: edit is not null, map);
         var owner = new StorageIdentity(options.ClusterId, options.Replica.Raft.Id);
         await NewStorage.CreateAsync(disk, options.Storage, owner, backup.Shards, async storage =>
         {
             if (backup.Shards > 0)
-                await BeginAsync(0, default, default, StoreRestart.ControllerBump(backup.MapVersion, revisionBump));
-            foreach (var (shard, file) in backup.Parts)
+                await BeginAsync(0, default, default, controllerBump, AddMapAsync);
+            foreach (var (shard, file) in backup.Parts.Where(part => Has(owner.Node, part.Shard)))
             {
                 var old = await ReplicaRestore.ReadConfigurationAsync(file);
                 await BeginAsync(shard, file.Id, old.HighestId, revisionBump, async store =>
@@ -233,12 +221,22 @@ internal static class StoreBackup
                     .WriteAsync(disk);
 
             async Task BeginAsync(
-                int group, SnapshotId old, NodeId highest, long bump, Func<KvStateMachine, Task>? load = null) =>
+                int group, SnapshotId old, NodeId highest, long bump, Func<KvStateMachine, Task> load) =>
                 await StoreRestart.BeginAsync(
                     (await storage.OpenGroupAsync(new GroupId(group), FirstStart.Joins)).Persister,
                     new SnapshotId(old.Index.Next, old.Term.Next),
-                    new Configuration(founders.Members, highest, founding), options.KeyValue, bump, load);
+                    new Configuration(founders.Members.Where(member => Has(member.Id, group)), highest, founding),
+                    options.KeyValue, bump, load);
         });
+
+        bool Has(NodeId node, int group) => group == 0 || placement!.Has(node, group);
+
+        Task AddMapAsync(KvStateMachine controller)
+        {
+            if (map is not null)
+                new KvRevisionLoader(controller.State, oldestRevision: 1).AddUnchanged(ShardMap.Key, map);
+            return Task.CompletedTask;
+        }
     }
 
     private static IEnumerable<string> SilentOf(List<ServerAnswer> answers) =>
@@ -264,17 +262,6 @@ internal static class StoreBackup
             // The user has asked for a backup, not for this key. So the cluster shall refuse and log the backup.
             await clerk.Administration.AdministerAsync(new SnapshotRequest(SnapshotId.None, 0), cancellationToken);
             throw;
-        }
-    }
-
-    private static async Task AppendAsync(IDisk disk, string name, IDiskFile destination)
-    {
-        using var part = await disk.OpenAsync(name);
-        var bytes = new byte[Math.Min(part.Length, CopiedBytes)];
-        for (long offset = 0; await part.ReadAsync(offset, bytes) is > 0 and var read; offset += read)
-        {
-            destination.Write(destination.Length, bytes.AsMemory(0, read));
-            await destination.FlushAsync();
         }
     }
 }

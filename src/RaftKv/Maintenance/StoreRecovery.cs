@@ -13,8 +13,8 @@ namespace RaftKv.Maintenance;
 internal sealed record SurvivingCopy(int Shard, NodeId Node, StoredMembers Log);
 
 /// <summary>
-/// Makes a key-value store of one node from the data of stopped nodes, after a majority is lost for good. It takes
-/// the newest copy of each shard. Writes that no survivor received are lost, even if they were acknowledged.
+/// Makes a key-value store of one node, or a backup, from the data of stopped nodes, after a majority is lost for good.
+/// It takes the newest copy of each shard. Writes that no survivor received are lost, even if they were acknowledged.
 /// </summary>
 /// <remarks>
 /// The node's data does not change before <see cref="CompleteAsync"/>, and then in one step. But opening a directory of
@@ -85,19 +85,49 @@ internal sealed class StoreRecovery : IDisposable
     }
 
     /// <summary>Looks at the first group of the new cluster, which has the users. It changes no file.</summary>
-    public async Task<T> ReadKeptAsync<T>(Func<KvStateMachine, T> read)
+    public Task<T> ReadKeptAsync<T>(Func<KvStateMachine, T> read) =>
+        WithStateAsync(0, store => Task.FromResult(read(store)));
+
+    /// <summary>Reads all <see cref="Copies"/>, for their total size and their highest revision.</summary>
+    public async Task<(StoreSize Size, long Revision)> MeasureAsync()
     {
-        var store = new KvStateMachine(_options.KeyValue);
-        try
+        (StoreSize Size, long Revision) all = default;
+        foreach (var shard in Wanted)
         {
-            if (IsKept(0))
-                await StoredState.ReplayAsync(Newest(0)!.Data, store);
-            return read(store);
+            var (size, revision) =
+                await WithStateAsync(shard, store => Task.FromResult((StoreSize.Of(store), store.Revision)));
+            all = (all.Size.Plus(size), Math.Max(all.Revision, revision));
         }
-        finally
+
+        return all;
+    }
+
+    /// <summary>Writes the <see cref="Copies"/> as a backup, which a restore can spread over several nodes.</summary>
+    /// <param name="disk">The directory of the file.</param>
+    /// <param name="name">The name of the file.</param>
+    /// <exception cref="IOException">A disk fails or is damaged, or there is no copy at all.</exception>
+    public async Task SaveAsync(IDisk disk, string name)
+    {
+        if (Copies is not [var first, ..])
+            throw ClusterRecovery.NeverAMember(Self);
+        // An earlier restore or recovery has moved all groups ahead, also those whose revision is lost now.
+        var hasLostGroup = Shards > 0 && (_mapVersion == 0 || MissingShards.Count > 0);
+        var lostRevision = hasLostGroup ? (await MeasureAsync()).Revision : 0;
+        var mapVersion = _mapVersion > 0 ? _mapVersion : Math.Max(1, lostRevision);
+        await (Shards == 0
+            ? WriteAsync(0, name)
+            : BackupWriter.WriteShardsAsync(disk, name, mapVersion, Shards, WriteAsync));
+
+        Task WriteAsync(int shard, string file) => WithStateAsync(shard, async store =>
         {
-            store.Close();
-        }
+            if (!IsKept(shard))
+                store.BumpRevision(lostRevision);
+            // A missing shard gets as many copies as another one had.
+            var log = Newest(shard)?.Log ?? first.Log;
+            var id = new SnapshotId(log.LastIndex, log.LastTerm);
+            await BackupWriter.WriteGroupAsync(disk, file, new GroupId(shard), id, log.Configuration, store);
+            return id;
+        });
     }
 
     /// <summary>Makes the node the only member of a new cluster, with all shards.</summary>
@@ -165,6 +195,25 @@ internal sealed class StoreRecovery : IDisposable
                 $"The data of {node.Name} has group {other.Group}, which is no part of a store with {Shards} shards. "
                 + "If your own program runs it, recover the node there with ClusterRecovery.");
         _copies.AddRange(found);
+        // Each copy has its log in memory, and the logs of many nodes do not fit into one heap.
+        var outdated = _copies.FindAll(copy => copy.Storage != _storages[0] && copy != Newest(copy.Group));
+        _copies.RemoveAll(outdated.Contains);
+    }
+
+    /// <summary>Loads the state with which a group goes on, for the time of one call.</summary>
+    private async Task<T> WithStateAsync<T>(int group, Func<KvStateMachine, Task<T>> use)
+    {
+        var store = new KvStateMachine(_options.KeyValue);
+        try
+        {
+            if (IsKept(group))
+                await StoredState.ReplayAsync(Newest(group)!.Data, store);
+            return await use(store);
+        }
+        finally
+        {
+            store.Close();
+        }
     }
 
     private async Task<Copy> OpenAsync(NodeStorage storage, NodeId node, GroupId stored)

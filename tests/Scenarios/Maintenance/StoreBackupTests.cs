@@ -29,8 +29,9 @@ public sealed class StoreBackupTests
         Assert.Equal(source.Node.Options.Address, saved.Server);
         var store = source.StateMachine;
         var members = source.Replica.Raft.Configuration;
-        var expected = new VerifiedPart(0, saved.Snapshot, saved.Bytes, members, 1, store.Revision, store.StateHash);
-        Assert.Equal([expected], await StoreBackup.VerifyAsync(disk, "backup"));
+        var part = Assert.Single(await StoreBackup.VerifyAsync(disk, "backup"));
+        var size = part.Size with { QuotaBytes = store.MemoryBytes };
+        Assert.Equal(new(0, saved.Snapshot, saved.Bytes, members, 1, store.Revision, store.StateHash, size), part);
         Assert.Equal(["backup"], await disk.ListAsync());
         Assert.Equal(0, disk.OpenFiles);
     });

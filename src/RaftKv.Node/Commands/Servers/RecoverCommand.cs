@@ -49,23 +49,28 @@ internal static class RecoverCommand
             Description = "For `raftkv etcd`: the directory of the log, if you have copied or moved it.",
             HelpName = "DIRECTORY",
         };
+        var toBackup = ClientOptions.TextOption(
+            "--to-backup", "FILE", "Write the data as a backup instead, which `snapshot restore` spreads over nodes.");
         var bump = SnapshotCommand.RevisionBump();
         var command = new Command(
             "recover", "Make a new cluster from one node's data after a majority is lost for good.");
         var flags = new NodeFlags();
-        flags.AddTo(command, consent, from, withoutShards, log, bump);
+        flags.AddTo(command, consent, from, withoutShards, toBackup, log, bump);
         command.SetAction(async (parsed, _) =>
         {
             var (options, output) = (flags.Load(parsed), parsed.InvocationConfiguration.Output);
+            var backup = parsed.GetValue(toBackup) is { } path ? new NewBackupFile(path) : null;
+            if (backup is not null && parsed.GetResult(bump) is { Implicit: false })
+                throw new UsageException("A backup keeps its revision. Give --bump-revision to `snapshot restore`.");
             using var node = new StoppedNode(options, parsed.GetValue(log));
             foreach (var directory in parsed.GetValue(from) ?? [])
                 node.AddSurvivor(directory);
-            var (advice, agrees) = ("", parsed.GetValue(consent));
+            var (advice, agrees) = ("", parsed.GetValue(consent) && backup is null);
             try
             {
                 await node.RecoverAsync(parsed.GetValue(bump), agrees, ReviewCopiesAsync);
             }
-            catch (CorruptStorageException damage)
+            catch (CorruptStorageException damage) when (backup is null)
             {
                 if (!await node.SalvageAsync(parsed.GetValue(bump), agrees, found => ReviewAsync(found, damage)))
                     throw StoreSalvage.RefusalOf(damage);
@@ -81,10 +86,19 @@ internal static class RecoverCommand
                 var users = await found.ReadKeptAsync(RestoredUsers.Of);
                 foreach (var line in Describe(options, found).Append(SalvageWarning.Of(users.Enabled)))
                     await output.WriteLineAsync(line);
-                if (agrees && found.MissingShards.Count > 0 && !parsed.GetValue(withoutShards))
+                if ((agrees || backup is not null) && found.MissingShards.Count > 0 && !parsed.GetValue(withoutShards))
                     throw new UsageException(
                         "Shards are missing, so nothing has changed. Name the directories of other survivors with "
                         + "--from, or give --accept-missing-shards.");
+                if (backup is not null)
+                {
+                    await found.SaveAsync(backup.Directory, backup.Name);
+                    advice = HowToRestore(backup.Path);
+                    return;
+                }
+
+                if (agrees && found.Shards > 0)
+                    await RequireRoomAsync(options, found);
                 advice = agrees ? NextSteps(options, found) : string.Join(Environment.NewLine, Advice(options, found));
             }
 
@@ -103,6 +117,20 @@ internal static class RecoverCommand
         return command;
     }
 
+    private static async Task RequireRoomAsync(NodeOptions options, StoreRecovery found)
+    {
+        var (size, _) = await found.MeasureAsync();
+        if (size.WhyTooLargeFor(options.ToServerOptions().KeyValue) is { } lack)
+            throw new UsageException(
+                $"Node {options.Id} cannot hold all shards: {lack}. Nothing has changed. Run the command with "
+                + "--to-backup FILE, and restore that file onto several nodes.");
+    }
+
+    private static string HowToRestore(string backup) => $"""
+        {backup} has this data, and the nodes keep theirs. Make the new cluster with `snapshot restore`.
+        {LastResort}
+        """;
+
     private static IEnumerable<string> Advice(NodeOptions options, StoreRecovery found)
     {
         yield return HowToChoose(found);
@@ -114,7 +142,8 @@ internal static class RecoverCommand
     private static string HowToChoose(StoreRecovery found) => found.Shards > 0
         ? """
         Nothing has changed. If other nodes survived too, copy their directories to this machine and name each with
-        --from. Copy this node's directory, then run the command again with --accept-data-loss.
+        --from. Then run the command again with --to-backup FILE, and restore that file onto the new nodes. To gather
+        all shards on this node instead, copy its directory, and give --accept-data-loss.
         """
         : """
         Nothing has changed. If other nodes survived too, run this command for each of them, and choose the
@@ -129,7 +158,7 @@ internal static class RecoverCommand
 
     private static string NextSteps(NodeOptions options, StoreRecovery found) =>
         NextSteps(options, found.HighestId) + (found.Shards > 0
-            ? $"{Environment.NewLine}Each shard has one copy. Give it more with `client shards move`."
+            ? $"{Environment.NewLine}Each shard has one copy. Add nodes, and run `client shards balance --copies 3`."
             : "");
 
     private static string NextSteps(NodeOptions options, StoreSalvage found) => $"""

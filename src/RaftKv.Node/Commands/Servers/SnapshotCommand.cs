@@ -107,7 +107,8 @@ internal static class SnapshotCommand
             Description = "Accepted as in etcdutl. A bump always compacts the history.",
         });
         var disableAuth = UsersInBackup.DisableOption();
-        flags.AddTo(command, [bump, compacts, skipHash, disableAuth, .. ofEtcd.All]);
+        var ofShards = new ShardRestoreFlags();
+        flags.AddTo(command, [bump, compacts, skipHash, disableAuth, .. ofShards.All, .. ofEtcd.All]);
         command.SetAction(async (parsed, _) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
@@ -121,20 +122,23 @@ internal static class SnapshotCommand
             if (isOfEtcd)
             {
                 RequireFit(options, founders, shards: 0);
+                ofShards.RequireNoCopies(parsed);
                 ofEtcd.AssignLogDirectory(parsed, options);
                 await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output)
                     .RestoreAsync(options, founders, by, disablesAuth);
             }
             else
             {
-                RequireFit(options, founders, (await DescribeAsync(backup, output))[^1].Shard);
+                var parts = await DescribeAsync(backup, output);
+                RequireFit(options, founders, parts[^1].Shard);
+                var placement = ofShards.Place(parsed, parts, options, founders);
                 ofEtcd.AssignLogDirectory(parsed, options);
                 using var progress = new BackupProgress(output, "restoring");
                 await DataDirectory.CreateAsync(
                     options.DataDirectory, DataDirectory.RestoreOverData, (machine, disk) => StoreBackup.RestoreAsync(
                         progress.Reading(backup, out var name), name,
                         options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by,
-                        disablesAuth ? RestoredUsers.DisableAuthentication : null));
+                        disablesAuth ? RestoredUsers.DisableAuthentication : null, placement));
             }
 
             if (disablesAuth)
@@ -256,7 +260,7 @@ internal static class SnapshotCommand
 
     private static string Describe(VerifiedPart part, bool hasClass)
     {
-        var (shard, snapshot, bytes, members, keys, revision, hash) = part;
+        var (shard, snapshot, bytes, members, keys, revision, hash, _) = part;
         var content = hasClass && keys == 0
             ? string.Create(CultureInfo.InvariantCulture, $"a replicated class, {bytes} bytes")
             : string.Create(CultureInfo.InvariantCulture, $"{keys} keys at revision {revision}, {bytes} bytes");

@@ -142,7 +142,8 @@ public static class ClusterBackup
     /// checksum of a backup covers the old cluster's fingerprint.
     /// </summary>
     internal static ulong FoundingOf(
-        Configuration founders, IEnumerable<SnapshotFile> parts, long revisionBump, bool isEdited = false)
+        Configuration founders, IEnumerable<SnapshotFile> parts, long revisionBump, bool isEdited = false,
+        ReadOnlySpan<byte> shardMap = default)
     {
         var hash = new XxHash3();
         hash.Append(ConfigurationCodec.Encode(founders));
@@ -157,6 +158,7 @@ public static class ClusterBackup
 
         if (isEdited)
             hash.Append("edited"u8);
+        hash.Append(shardMap);
         return Configuration.RestoredFounding(hash.GetCurrentHashAsUInt64());
     }
 
