@@ -4,6 +4,7 @@ using RaftKv.Hosting;
 using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Server;
+using RaftKv.Sharding;
 
 namespace RaftKv.Node.Http;
 
@@ -55,7 +56,8 @@ internal sealed class NodeMetrics : IDisposable
     private static string OpenFiles => OperatingSystem.IsLinux() ? "/proc/self/fd" : "/dev/fd";
 
     /// <summary>Adds the metrics of the store when the node has read its log.</summary>
-    public void Show(KvServer server) => _server = new KvServerMeter(server, scope: this);
+    public void Show(KvServer server, ShardHost? shards = null) =>
+        _server = new KvServerMeter(server, scope: this, shards is null ? null : shards.Sample);
 
     /// <summary>Reads all metrics, in Prometheus' text format. Any thread may call this.</summary>
     public string Write() => _text.Write();

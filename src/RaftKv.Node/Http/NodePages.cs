@@ -56,10 +56,10 @@ internal sealed class NodePages : IDisposable
     }
 
     /// <summary>Adds the server's status and health when the node has read its log.</summary>
-    public void Show(Raft raft, NodeHealth health, string clusterId)
+    public void Show(Raft raft, NodeHealth health, string clusterId, string? shardAddress = null)
     {
         _raft = raft;
-        _status?.Node = (raft, health, clusterId);
+        _status?.Node = (raft, health, clusterId, shardAddress);
         _health.Health = health;
     }
 

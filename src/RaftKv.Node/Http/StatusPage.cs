@@ -4,7 +4,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Hosting;
-using RaftKv.Maintenance;
 using RaftKv.Node.Commands;
 using RaftKv.Rpc;
 using RaftKv.Server;
@@ -22,8 +21,11 @@ internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
         return new Page("text/html; charset=utf-8", file.ReadToEnd());
     });
 
-    /// <summary>The node's core, health and cluster; <see langword="null"/> until it has read its log.</summary>
-    public (Raft Raft, NodeHealth Health, string ClusterId)? Node { get; set; }
+    /// <summary>
+    /// The node's core, health and cluster, and its address if it has shards; <see langword="null"/> until it has read
+    /// its log.
+    /// </summary>
+    public (Raft Raft, NodeHealth Health, string ClusterId, string? ShardAddress)? Node { get; set; }
 
     /// <summary>The page itself. It needs nothing from other servers.</summary>
     public static Task<Page> ShowAsync() => Task.FromResult(_page.Value);
@@ -31,9 +33,9 @@ internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
     /// <summary>The state of the cluster as JSON, as <c>client status</c> prints it, and the last events.</summary>
     public async Task<Page> DescribeAsync()
     {
-        var report = new StatusReport();
-        if (Node is var (raft, health, clusterId))
-            report.Add(await machine.RunAsync(_ => AskMembersAsync(raft, health, clusterId)));
+        var report = Node is var (raft, health, clusterId, shardAddress)
+            ? await machine.RunAsync(_ => AskNodesAsync(raft, health, clusterId, shardAddress))
+            : new StatusReport();
         var rows = report.Rows().ToArray();
         var answer = new StatusAnswer(
             Node?.ClusterId,
@@ -46,12 +48,15 @@ internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
         return new Page(Page.Json, JsonSerializer.Serialize(answer, StatusAnswerJson.Default.StatusAnswer));
     }
 
-    /// <summary>Asks all members for their status. Runs on the node's loop.</summary>
-    private async Task<ServerAnswer[]> AskMembersAsync(Raft raft, NodeHealth health, string clusterId)
+    /// <summary>Asks all nodes for their status. Runs on the node's loop.</summary>
+    private async Task<StatusReport> AskNodesAsync(Raft raft, NodeHealth health, string clusterId, string? shardAddress)
     {
-        string[] addresses = [.. raft.Configuration.Members.Select(member => member.Address)];
+        var report = new StatusReport();
+        // A node that has joined for shards knows no members, but it has the map.
+        string[] addresses =
+            shardAddress is null ? [.. raft.Configuration.Members.Select(member => member.Address)] : [shardAddress];
         if (addresses.Length == 0)
-            return [];
+            return report;
         var timeout = health.LongestWait;
         await using var clerk = new Clerk(machine.Platform, RaftKvClient.Options("", clusterId) with
         {
@@ -59,7 +64,8 @@ internal sealed class StatusPage(LocalMachine machine, RecentEvents events)
             AttemptTimeout = timeout,
             Rpc = new RpcOptions { ConnectTimeout = timeout },
         });
-        return await Task.WhenAll(addresses.Select(address => ServerAnswer.AskAsync(clerk, address)));
+        await report.AskAsync(clerk, CancellationToken.None);
+        return report;
     }
 }
 

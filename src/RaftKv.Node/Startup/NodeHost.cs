@@ -224,8 +224,10 @@ internal sealed class NodeHost : IDisposable
             Inform(server.Node.Health);
             if (_settings?.Plan.AdvertisedAddress is { } advertised)
                 FollowMove(server, advertised);
-            _metrics.Show(server);
-            _pages.ForEach(pages => pages.Show(server.Replica.Raft, server.Node.Health, options.ClusterId));
+            _metrics.Show(server, _store.Shards);
+            var shardAddress = _store.Shards is null ? null : options.Address;
+            foreach (var pages in _pages)
+                pages.Show(server.Replica.Raft, server.Node.Health, options.ClusterId, shardAddress);
             if (_store.Publisher is { } publisher && !await publisher.WaitUntilKnownAsync())
                 return;
             if (_options.Etcd() is { } etcd)

@@ -37,6 +37,7 @@ internal sealed class HealthProcedures(Site site)
         }
 
         Health.IsQuiet = false;
+        new StatusProcedures(site).Outage();
         return true;
     }
 

@@ -80,12 +80,14 @@ internal sealed class HealthWatch
 
     /// <summary>Runs <c>client status</c>.</summary>
     /// <returns>Why the cluster does not work; null if it does.</returns>
-    public string? Status(IReadOnlyList<string>? endpoints = null)
+    public string? Status(IReadOnlyList<string>? endpoints = null) => AskStatus(endpoints ?? _site.Endpoints).Problem();
+
+    /// <summary>Runs <c>client status</c>, for all that it finds.</summary>
+    public StoreStatus AskStatus(IReadOnlyList<string> endpoints)
     {
-        var status = new ClusterStatus();
-        _site.Desk.Run(platform => status.AskAsync(
-            endpoints ?? _site.Endpoints, servers => _site.NewClerk(platform, servers), default));
-        return status.Problem();
+        var status = new StoreStatus();
+        _site.Desk.Run(platform => status.AskAsync(_site.NewClerk(platform, endpoints), default));
+        return status;
     }
 
     private static bool Votes(KvServer server) => server.Replica.Raft.Configuration.IsVoter(server.Replica.Raft.Id);

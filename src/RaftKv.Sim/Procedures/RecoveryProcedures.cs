@@ -53,6 +53,14 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
 
         RequireNoForeignCopy(old, node);
         FollowAuthentication(old, node, copies, found);
+        if (old.Shards > 0 && bump > 0 && site.Often("to backup"))
+        {
+            var backup = SaveBackup(old, node, copies, found);
+            var restore = new RestoreProcedures(site, backups);
+            restore.RestoreOn(restore.DrawMachines(backup), backup, bump, mapVersion, found.Missing);
+            return true;
+        }
+
         var isAnyMachine = bump == 0 && old.Shards == 0 && copies.Length == 0;
         Func<NodePlatform, Task> command = platform =>
             isAnyMachine ? RecoverGroupAsync(node, platform) : CompleteAsync(node, copies, bump, platform);
@@ -73,6 +81,29 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         Succession.CheckMap(site, bump > 0 ? mapVersion : 0);
         NoteSituations(found.Copies[0].Log.Configuration);
         return true;
+    }
+
+    /// <summary>Runs <c>recover --to-backup</c> until no fault interrupts it.</summary>
+    private Backup SaveBackup(KnownCluster old, Machine node, string[] copies, Findings found)
+    {
+        const string Name = "recovered";
+        site.Say("writes the newest copies into a backup instead, and restores that");
+        var directory = site.NewDirectory();
+        var operations = 16 + (8 * copies.Length) + (16 * old.Shards);
+        site.Insist("recover --to-backup", () => site.Attempt(node, operations, async platform =>
+        {
+            using var recovery = await OpenAsync(node, copies, platform);
+            await recovery.SaveAsync(node.Open(directory), Name);
+        }));
+        IReadOnlyList<VerifiedPart> parts = [];
+        var damage = site.Offline(node, async _ => parts = await StoreBackup.VerifyAsync(node.Open(directory), Name));
+        Promise.Backup.Require(damage is null, $"the backup of `recover` is not whole: {damage?.Message}");
+        Promise.WholeOrNothing.Require(!HasChanged(node, found), "`recover --to-backup` makes a new cluster");
+        var steps =
+            from part in parts
+            let log = found.Copies.FirstOrDefault(copy => copy.Shard == part.Shard)?.Log
+            select (part, log is null ? null : old.Groups[part.Shard].StepAt(log.LastIndex, log.LastTerm));
+        return new Backup(node.FilesIn(directory).Read(Name), old.Shards, [.. steps]);
     }
 
     private static bool HasJoined(KnownCluster cluster, Machine learner) =>

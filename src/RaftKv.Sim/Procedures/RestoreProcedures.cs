@@ -33,39 +33,78 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
         if (etcd is not null && Succession.EndHistory(etcd, backups) is null)
             return false;
         var backup = site.Pick(backups.Saved);
-        Machine[] nodes = site.Pick(site.Machines, site.Pick([1, 2, 3, 3, 3, 3]));
+        var nodes = DrawMachines(backup);
         var bump = DrawBump();
         site.Say($"stops the cluster, and restores backup {backups.Saved.IndexOf(backup) + 1} on "
             + $"{string.Join(", ", nodes.Select(node => node.Address))} with bump {bump}");
         var mapVersion = Succession.StopAll(site, backups);
         etcd?.BeginHistory(backup.History!, ReplayedLog.UpTo(backup.Parts[0].Step, site.Sizes), bump);
+        RestoreOn(nodes, backup, bump, mapVersion, lost: []);
+        return true;
+    }
+
+    /// <summary>Draws the machines of the new cluster. A store with shards often gets as many as it had.</summary>
+    public Machine[] DrawMachines(Backup backup)
+    {
+        var former = backup.Parts.SelectMany(each => each.Part.Members.Voters).DistinctBy(ReplicaId.NodeOf).Count();
+        int[] counts = backup.Shards == 0 ? [1, 2, 3, 3, 3, 3] : [1, 2, 3, 4, former, site.Machines.Count];
+        return site.Pick(site.Machines, site.Pick(counts));
+    }
+
+    /// <summary>Replaces the cluster, which has stopped.</summary>
+    /// <param name="nodes">The machines of the new cluster.</param>
+    /// <param name="backup">The backup.</param>
+    /// <param name="bump">How far the revision moves ahead.</param>
+    /// <param name="mapVersion">The newest version of the map that an old node has known.</param>
+    /// <param name="lost">The shards that a recovery has left empty.</param>
+    public void RestoreOn(Machine[] nodes, Backup backup, long bump, long mapVersion, IReadOnlyList<int> lost)
+    {
         var isSameStore = bump > 0 && backup.Shards == site.Cluster.Shards;
         var cluster = site.ReplaceCluster(backup.Shards, keepsRevisions: isSameStore);
         foreach (var (part, step) in backup.Parts)
-            cluster.Groups[part.Shard].FirstState = new FirstState(step, site.Sizes, bump, part.Members.HighestId);
+        {
+            cluster.Groups[part.Shard].FirstState =
+                new FirstState(step, site.Sizes, bump, part.Members.HighestId) { IsLost = lost.Contains(part.Shard) };
+        }
+
         var keepsIds = site.Often("ids");
         foreach (var node in nodes)
             node.Id = keepsIds ? node.Host.Index + 1 : site.NewId();
         cluster.Nodes.AddRange(nodes);
         var founders = new Configuration(nodes.Select(node => node.Member));
         var isPlainCopy = bump == 0 && backup.Shards == 0 && site.Often("any state machine");
+        int? copies = backup.Shards > 0 && site.Often("copies") ? 1 + site.Choose.Choose("number", nodes.Length) : null;
+        VerifiedPart[] parts = [.. backup.Parts.Select(each => each.Part)];
+        var planned = backup.Shards > 0 ? new RestorePlacement(parts, founders, copies).Shards : [];
         RequireRefusals(nodes[0], backup, RestoreAsync);
         site.InAnyOrder(nodes, node =>
         {
             node.FilesIn(Source).Write(Name, backup.Bytes);
-            site.Create(node, "snapshot restore", platform => RestoreAsync(node, platform));
+            var shards = planned.Count(ids => ids.Contains(node.Id));
+            site.Create(node, "snapshot restore", platform => RestoreAsync(node, platform), shards);
         });
 
-        Succession.CheckMap(site, isSameStore ? mapVersion : 0);
+        if (Succession.CheckMap(site, isSameStore ? mapVersion : 0) is { } map)
+            PromisedPlacement.Check(map, [.. parts.Select(part => part.Members)], copies, backup.Bytes.Length);
         site.Situations.Reach(Situation.StoreRestored);
-        return true;
 
         Task RestoreAsync(Machine node, NodePlatform platform) => isPlainCopy
             ? ClusterBackup.RestoreAsync(
                 node.Open(Source), Name, SimCluster.ClusterId, node.Member.Id, founders, node.Options.Storage,
                 platform.Disk)
-            : bump == Bump ? StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk)
-            : StoreBackup.RestoreAsync(node.Open(Source), Name, node.Options, founders, platform.Disk, bump);
+            : RunAsync(node, platform, founders, bump, copies);
+    }
+
+    /// <summary>Runs the command for the file that a node has got.</summary>
+    public static async Task RunAsync(
+        Machine node, NodePlatform platform, Configuration founders, long bump, int? copies)
+    {
+        var source = node.Open(Source);
+        var placement =
+            copies is null ? null : new RestorePlacement(await StoreBackup.VerifyAsync(source, Name), founders, copies);
+        await (bump == Bump
+            ? StoreBackup.RestoreAsync(source, Name, node.Options, founders, platform.Disk, placement: placement)
+            : StoreBackup.RestoreAsync(source, Name, node.Options, founders, platform.Disk, bump, null, placement));
     }
 
     /// <summary>As the manual demands, each restore moves the revision further than all before it.</summary>

@@ -87,8 +87,10 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
             }
 
             node.FilesIn(RestoreProcedures.Source).Write(RestoreProcedures.Name, backup.Bytes);
-            node.Run(platform => StoreBackup.RestoreAsync(
-                node.Open(RestoreProcedures.Source), RestoreProcedures.Name, node.Options, founders, platform.Disk));
+            // Any two nodes must be a majority of each shard.
+            int? copies = backup.Shards > 0 ? founders.Members.Count : null;
+            node.Run(platform =>
+                RestoreProcedures.RunAsync(node, platform, founders, StoreBackup.DefaultRevisionBump, copies));
         }
     }
 

@@ -332,7 +332,7 @@ internal sealed class Site
     }
 
     /// <summary>Fills a new directory with <c>init</c> or <c>snapshot restore</c>, and starts the node.</summary>
-    public void Create(Machine machine, string what, Func<NodePlatform, Task> command)
+    public void Create(Machine machine, string what, Func<NodePlatform, Task> command, int? shards = null)
     {
         machine.Stop();
         machine.Directory = NewDirectory();
@@ -346,7 +346,7 @@ internal sealed class Site
                 $"{what} leaves {string.Join(", ", machine.Files.Names)} on the full disk of {machine.Address}");
             var refusal = machine.TryServe(Often("option") ? Cluster.Shards : 0, joins: false, Cluster.Nodes);
             Promise.WholeOrNothing.Require(
-                refusal is null ? KnownCluster.ServersOf(machine).Count() == Cluster.Groups.Count
+                refusal is null ? KnownCluster.ServersOf(machine).Count() == 1 + (shards ?? Cluster.Shards)
                     : !isDone && refusal is MissingStorageException,
                 $"after {what}, {machine.Address} {(refusal is null ? "lacks shards" : $"says: {refusal.Message}")}");
             return refusal is null;

@@ -43,18 +43,28 @@ internal static class Succession
         return version;
     }
 
-    /// <summary>Requires that each new node gets all shards, in a map that clients prefer to the old ones.</summary>
-    public static void CheckMap(Site site, long oldVersion)
+    /// <summary>Requires a map of all new nodes, which clients prefer to the old ones.</summary>
+    /// <returns>The map; null without shards.</returns>
+    public static ShardMap? CheckMap(Site site, long oldVersion)
     {
         if (site.Cluster.Shards == 0)
-            return;
+            return null;
         ShardMap? map = null;
         site.Insist("the first map", async clerk => map = await clerk.GetShardMapAsync());
         int[] ids = [.. site.Cluster.Nodes.Select(node => node.Id).Order()];
         Promise.Placement.Require(
-            map?.Shards.Count == site.Cluster.Shards && map.Shards.All(nodes => nodes.Order().SequenceEqual(ids)),
-            $"the first map of {site.Cluster} does not give all shards to all nodes");
+            map?.Shards.Count == site.Cluster.Shards && map.Nodes.Select(node => node.Id).SequenceEqual(ids),
+            $"the first map of {site.Cluster} does not have its shards and nodes");
+        foreach (var shard in site.Cluster.Stores)
+        {
+            int[] holders = [.. ids.Where(id => site.Cluster.Groups[shard].ReplicasOf(id).Any())];
+            Promise.Placement.Require(
+                map.Shards[shard - 1].SequenceEqual(holders),
+                $"shard {shard} begins on the nodes {string.Join(", ", holders)}, and not where the first map says");
+        }
+
         Promise.Revisions.Require(
             map.Version > oldVersion, $"the map of {site.Cluster} has version {map.Version}, after {oldVersion}");
+        return map;
     }
 }

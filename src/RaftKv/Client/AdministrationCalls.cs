@@ -19,15 +19,16 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
                 .CallAsync(new StatusRequest(), options.AttemptTimeout, cancellationToken);
         }).OnLoopOrPool();
         cancellationToken.ThrowIfCancellationRequested();
-        return result switch
-        {
-            { Reply.Server: { } status } => status,
-            { Outcome: RpcOutcome.Refused or RpcOutcome.Rejected } or { Reply: not null } =>
-                throw new ClerkRefusedException(
-                    result.Reason ?? result.Reply!.Detail ?? $"it answered {result.Reply.Status}"),
-            _ => throw new ClerkUnavailableException(result.Reason!) { TlsFault = result.TlsFault },
-        };
+        return result.Reply?.Server ?? throw FailureOf(result);
     }
+
+    /// <summary>Explains why a question to one server has brought no answer.</summary>
+    public static ClerkException FailureOf(RpcResult result) => result switch
+    {
+        { Outcome: RpcOutcome.Refused or RpcOutcome.Rejected } or { Reply: not null } =>
+            new ClerkRefusedException(result.Reason ?? result.Reply!.Detail ?? $"it answered {result.Reply.Status}"),
+        _ => new ClerkUnavailableException(result.Reason!) { TlsFault = result.TlsFault },
+    };
 
     /// <summary>Reads the pieces of a snapshot from one server.</summary>
     /// <param name="server">The server.</param>

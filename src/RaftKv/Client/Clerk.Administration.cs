@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
@@ -97,4 +98,11 @@ public sealed partial class Clerk
         _administration.ReadPiecesAsync(server, isBackup: true, cancellationToken);
 
     internal AdministrationCalls Administration => _administration;
+
+    /// <inheritdoc cref="ClerkOptions.AttemptTimeout"/>
+    internal TimeSpan AttemptTimeout => _options.AttemptTimeout;
+
+    /// <summary>Opens a connection as to an endpoint, on the loop. The caller closes it.</summary>
+    internal RpcChannel Dial(string address) =>
+        Open(_platform, address, _options with { Trust = new EndpointTrust([address]) });
 }

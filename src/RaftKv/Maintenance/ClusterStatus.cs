@@ -4,8 +4,9 @@ using RaftKv.Platform;
 
 namespace RaftKv.Maintenance;
 
-/// <summary>Decides from the answers of its servers whether a cluster works, for <c>client status</c>.</summary>
-internal class ClusterStatus
+/// <summary>Decides from the answers of its servers whether one Raft group works.</summary>
+/// <param name="shard">The shard; 0 for another group.</param>
+internal sealed class ClusterStatus(int shard = 0)
 {
     /// <summary>The advice for a cluster without a majority.</summary>
     public const string WithoutMajority =
@@ -16,6 +17,8 @@ internal class ClusterStatus
 
     private readonly List<ServerAnswer> _answers = [];
 
+    public int Shard => shard;
+
     /// <summary>Whether every server refused the client.</summary>
     public bool AllRefuse => _answers.TrueForAll(answer => answer.Failure is ClerkRefusedException);
 
@@ -24,42 +27,41 @@ internal class ClusterStatus
         Members.Reached(voter => Known.Any(server => server.Id == voter && !server.IsStarting) ? 1 : 0) >= 1;
 
     /// <summary>The voters that work, and without any one of which the others would be no majority.</summary>
-    protected IEnumerable<NodeId> IndispensableVoters => HasMajorityWithout(NodeId.None)
+    public IEnumerable<NodeId> IndispensableVoters => HasMajorityWithout(NodeId.None)
         ? Members.Members.Select(member => member.Id).Where(member => !HasMajorityWithout(member))
         : [];
 
-    protected IReadOnlyList<ServerAnswer> Answers => _answers;
+    public IReadOnlyList<ServerAnswer> Answers => _answers;
 
-    protected IEnumerable<ServerStatus> Known => _answers.Select(answer => answer.Status).OfType<ServerStatus>();
+    public IEnumerable<ServerStatus> Known => _answers.Select(answer => answer.Status).OfType<ServerStatus>();
+
+    /// <summary>Each server once, by id. A former leader may not know its successor, so it has no followers.</summary>
+    public IEnumerable<ServerStatus> Servers => Known.DistinctBy(server => server.Id).OrderBy(server => server.Id)
+        .Select(server => server.Id == Leader?.Id ? server : server with { Followers = [] });
+
+    /// <summary>The servers that have answered, and have their data.</summary>
+    public IEnumerable<NodeId> Working => Known.Where(CanVote).Select(server => server.Id);
 
     /// <summary>
     /// The members according to the server with the newest configuration; empty if no server has told.
     /// </summary>
-    protected Configuration Members =>
+    public Configuration Members =>
         Known.MaxBy(server => (server.ConfigurationIndex, server.Term))?.Configuration ?? Configuration.Empty;
 
     /// <summary>
     /// The leader of the newest term. A leader of an older term does not know yet that it was replaced.
     /// </summary>
-    protected ServerStatus? Leader => Known.Where(server => server.Role == Role.Leader).MaxBy(server => server.Term);
+    public ServerStatus? Leader => Known.Where(server => server.Role == Role.Leader).MaxBy(server => server.Term);
 
     /// <summary>Whether a write to the server's log has been waiting for the disk for long.</summary>
     public static bool HasStuckDisk(ServerStatus server) => server.DiskDelay >= _stuck;
 
-    /// <summary>Asks servers, and then the other members that they name.</summary>
-    /// <param name="servers">The addresses to begin with.</param>
-    /// <param name="connect">Creates a Clerk with these endpoints.</param>
-    /// <param name="cancellationToken">Ends the call.</param>
-    public async Task AskAsync(
-        IReadOnlyList<string> servers, Func<IReadOnlyList<string>, Clerk> connect, CancellationToken cancellationToken)
-    {
-        for (; servers.Count > 0; servers = NotAsked())
-        {
-            await using var clerk = connect(servers);
-            foreach (var asked in servers.Select(one => ServerAnswer.AskAsync(clerk, one, cancellationToken)).ToArray())
-                _answers.Add(await asked);
-        }
-    }
+    /// <summary>The node of a member.</summary>
+    public NodeId NodeOf(NodeId member) => shard > 0 ? ReplicaId.NodeOf(member) : member;
+
+    /// <summary>How many entries a server is behind; <see langword="null"/> without a leader.</summary>
+    public long? LagOf(ServerStatus server) =>
+        Leader is { } leader ? Math.Max(0, leader.Commit.Value - server.Applied.Value) : null;
 
     public void Add(IEnumerable<ServerAnswer> answers) => _answers.AddRange(answers);
 
@@ -70,16 +72,26 @@ internal class ClusterStatus
             .Select(member => member.Address).Except(_answers.Select(answer => answer.Address)),
     ];
 
-    /// <summary>Why the cluster does not work; <see langword="null"/> if it works.</summary>
-    public string? Problem()
+    /// <summary>Why the group does not work; <see langword="null"/> if it works.</summary>
+    /// <remarks>The first group reports the faults of nodes, so a shard begins with what they mean for it.</remarks>
+    public string? Problem() => shard > 0 ? ProblemOfGroup() ?? ProblemOfNodes() : ProblemOfNodes() ?? ProblemOfGroup();
+
+    /// <summary>Finds nodes that need an operator, even if the others work.</summary>
+    public string? ProblemOfNodes()
     {
-        var leaders = Known.Where(server => server.Role == Role.Leader).Select(server => server.Id).Distinct()
-            .ToArray();
         if (EndpointCluster.Conflict(_answers) is { } clusters)
             return $"These nodes belong to different clusters of the same name: {clusters}. "
                 + EndpointCluster.Remedy(_answers);
-        if (Unhealthy() is [_, ..] unhealthy)
-            return $"The health check fails for {string.Join(" and ", unhealthy)}; the reasons are above.";
+        return Unhealthy() is [_, ..] unhealthy
+            ? $"The health check fails for {string.Join(" and ", unhealthy)}; the reasons are above."
+            : null;
+    }
+
+    /// <summary>Finds a lack of a majority, of equal data or of a leader.</summary>
+    public string? ProblemOfGroup()
+    {
+        var leaders = Known.Where(server => server.Role == Role.Leader).Select(server => NodeOf(server.Id)).Distinct()
+            .ToArray();
         if (!HasMajority)
             return "No majority of the voters has answered.";
         if (Difference() is { } difference)
@@ -95,7 +107,7 @@ internal class ClusterStatus
 
     private bool HasMajorityWithout(NodeId absent)
     {
-        var working = Known.Where(CanVote).Select(server => server.Id).Except([absent]).ToList();
+        var working = Working.Except([absent]).ToList();
         return Members.Reached(voter => working.Contains(voter) ? 1 : 0) >= 1;
     }
 
@@ -116,7 +128,7 @@ internal class ClusterStatus
     [
         .. Known.Where(server => server.Faults.Count > 0).Select(server => server.Id)
             .Union(from follower in Leader?.Followers ?? [] where follower.HasLostData select follower.Id)
-            .Order().Select(id => id.Name),
+            .Select(NodeOf).Order().Select(id => id.Name),
         // Such a node cannot say it itself, because the handshake fails.
         .. _answers.Where(HasBadCertificate).Select(answer => answer.Address),
     ];
@@ -133,7 +145,7 @@ internal class ClusterStatus
         string[][] alike =
         [
             .. (latest ?? Enumerable.Empty<(NodeId Id, LogIndex, ulong Hash)>())
-                .GroupBy(state => state.Hash, state => state.Id.Name).Select(names => names.Order().ToArray())
+                .GroupBy(state => state.Hash, state => NodeOf(state.Id).Name).Select(names => names.Order().ToArray())
                 .OrderByDescending(names => names.Length),
         ];
         if (alike.Length < 2)

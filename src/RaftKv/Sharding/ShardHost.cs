@@ -138,6 +138,9 @@ public sealed partial class ShardHost : IDisposable
             LogTakenBack(Node.Platform.Logging.CreateLogger("RaftKv.Shards"), next.Refusals![^1]);
     }
 
+    /// <summary>Describes the shards of this node for its metrics.</summary>
+    internal ShardSample Sample() => new(_shards, Shards);
+
     /// <summary>The group of a shard.</summary>
     internal GroupId GroupOf(int shard) => ShardMap.GroupOf(_controller.Group, shard);
 

@@ -159,7 +159,7 @@ public sealed class StatusReportTests
     {
         Answer("localhost:1", Server(1, Role.Follower));
         Fail("b:1", "no response in time");
-        Assert.Equal(["c:1", "long.name:7001"], _report.NotAsked());
+        Assert.Equal(["c:1", "long.name:7001"], _report.First.NotAsked());
     }
 
     [Fact]
@@ -217,7 +217,7 @@ public sealed class StatusReportTests
         Assert.Null(_report.Problem());
 
         var hanging = new StatusReport();
-        hanging.Add([
+        hanging.First.Add([
             new("b:1", Server(2, Role.Follower), null),
             new("c:1", Server(3, Role.Leader) with { DiskDelay = TimeSpan.FromSeconds(5) }, null),
         ]);
@@ -257,7 +257,7 @@ public sealed class StatusReportTests
     [Fact]
     public void The_report_distinguishes_refusals_from_silence()
     {
-        _report.Add([new ServerAnswer("a:1", null, new ClerkRefusedException("of another cluster"))]);
+        _report.First.Add([new ServerAnswer("a:1", null, new ClerkRefusedException("of another cluster"))]);
         Assert.True(_report.AllRefuse);
         Fail("b:1", "no response in time");
         Assert.False(_report.AllRefuse);
@@ -290,8 +290,8 @@ public sealed class StatusReportTests
         new NodeId(id), role, new Term(7), new NodeId(leader), new LogIndex(applied), new LogIndex(applied), _members,
         new LogIndex(5));
 
-    private void Answer(string address, ServerStatus status) => _report.Add([new ServerAnswer(address, status, null)]);
+    private void Answer(string address, ServerStatus status) => _report.First.Add([new ServerAnswer(address, status, null)]);
 
     private void Fail(string address, string why, TlsFault tlsFault = TlsFault.None) =>
-        _report.Add([new ServerAnswer(address, null, new ClerkUnavailableException(why) { TlsFault = tlsFault })]);
+        _report.First.Add([new ServerAnswer(address, null, new ClerkUnavailableException(why) { TlsFault = tlsFault })]);
 }

@@ -12,13 +12,12 @@ internal static class MajorityAdvice
     /// <summary>The command has used up its own time-out already.</summary>
     private static readonly TimeSpan _longestWait = TimeSpan.FromSeconds(3);
 
-    /// <returns>The advice; <see langword="null"/> if a majority of the voters answers.</returns>
+    /// <returns>The advice; <see langword="null"/> if a majority of the voters answers in each group.</returns>
     public static async Task<string?> FindAsync(ClientOptions options, ParseResult parsed)
     {
-        var status = new ClusterStatus();
-        await status.AskAsync(
-            options.Addresses(parsed), servers => options.ConnectOnce(parsed, servers, _longestWait),
-            CancellationToken.None);
+        var status = new StoreStatus();
+        await using var clerk = options.ConnectOnce(parsed, options.Addresses(parsed), _longestWait);
+        await status.AskAsync(clerk, CancellationToken.None);
         return status.HasMajority ? null : $"This command needs a majority. {ClusterStatus.WithoutMajority}";
     }
 }

@@ -11,12 +11,12 @@ internal static class StatusCommand
     {
         var command = new AdministrationCommand(
             "status",
-            "Print a line for each node. Exit with 1 without a majority and a leader, or if a node has a fault.");
+            "Print a line for each node. Exit with 1 if the cluster or a shard has no leader, or a node a fault.");
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var report = new StatusReport();
-            await report.AskAsync(
-                options.Addresses(parsed), servers => options.ConnectOnce(parsed, servers), cancellationToken);
+            await using (var clerk = options.ConnectOnce(parsed, options.Addresses(parsed)))
+                await report.AskAsync(clerk, cancellationToken);
             var lines = JsonOutput.IsWanted(parsed) ? [report.ToJson()] : report.Lines().Concat(report.Remarks());
             foreach (var line in lines)
                 await parsed.InvocationConfiguration.Output.WriteLineAsync(line);

@@ -14,6 +14,21 @@ internal sealed record StatusDocument(
     [JsonPropertyOrder(-1)]
     public bool Healthy => Problem is null;
 
+    /// <summary>The controller and the shards. A store without shards lacks this field.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public IReadOnlyList<Group>? Groups { get; init; }
+
+    /// <summary>A group of a store with shards.</summary>
+    /// <param name="Shard">The shard; 0 for the controller.</param>
+    /// <param name="Problem">Why the group does not work.</param>
+    /// <param name="Leader">The node that leads.</param>
+    /// <param name="Voters">The nodes with a vote; empty if no copy has answered.</param>
+    /// <param name="Working">The voters that have answered, and have their data.</param>
+    /// <param name="StoreBytes">The size on the leader.</param>
+    internal sealed record Group(
+        int Shard, string? Problem, int? Leader, IReadOnlyList<int> Voters, IReadOnlyList<int> Working,
+        long? StoreBytes);
+
     /// <summary>A node, or an address that has given no answer.</summary>
     internal sealed record Node(int? Id, string Address)
     {
@@ -43,6 +58,14 @@ internal sealed record StatusDocument(
         public IReadOnlyList<string> Faults { get; init; } = [];
 
         public IReadOnlyList<string> Warnings { get; init; } = [];
+
+        /// <summary>The shards that run on the node.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<int>? Shards { get; init; }
+
+        /// <summary>The shards that the node leads.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public IReadOnlyList<int>? Leads { get; init; }
     }
 }
 

@@ -9,7 +9,7 @@ namespace RaftKv.Node.Commands;
 internal static class StatusRemarks
 {
     /// <summary>All remarks about a server and, if it leads, about its followers.</summary>
-    public static IEnumerable<string> Of(ServerStatus server)
+    public static IEnumerable<string> Of(ServerStatus server, bool hasShards = false)
     {
         var name = server.Id.Name;
         var isLeader = server.Role == Role.Leader;
@@ -18,9 +18,9 @@ internal static class StatusRemarks
                 + $"{Progress(server.StartBytesRead, server.StartBytes)} of its data";
         if (ClusterStatus.HasStuckDisk(server))
             yield return $"{name}: the disk is hanging; a write has been waiting for {Seconds(server.DiskDelay)} s";
-        // Followers hold the same state, and the leader's quota is in force.
-        if (isLeader && server.MaxStoreBytes != 0)
-            yield return $"{name}: {Quota(server)}";
+        // Followers hold the same state, and the leader's quota is in force. But each node has other shards.
+        if ((isLeader || hasShards) && server.MaxStoreBytes != 0)
+            yield return $"{name}: {Quota(server, hasShards)}";
         if (isLeader && server.ClassVersion > 0)
             yield return $"{name}: version {server.ClassVersion} of {server.ClassName} is in force";
         foreach (var follower in server.Followers.Where(follower => follower.SnapshotBytes > 0))
@@ -39,14 +39,15 @@ internal static class StatusRemarks
                 + "new clients take the place of idle ones";
     }
 
-    private static string Quota(ServerStatus server)
+    private static string Quota(ServerStatus server, bool hasShards)
     {
         var percent = 100 * server.StoreBytes / server.MaxStoreBytes;
-        var advice = percent < 80 || server.IsShortOfMemory
-            ? ""
-            : "; delete keys, or raise MaxStoreMegabytes (--quota-backend-bytes) on every node";
+        var (subject, remedy) = hasShards
+            ? ("its shards take", "; delete keys, add a node, or raise MaxStoreMegabytes")
+            : ("the store takes", "; delete keys, or raise MaxStoreMegabytes (--quota-backend-bytes) on every node");
+        var advice = percent < 80 || server.IsShortOfMemory ? "" : remedy;
         var (unit, name) = server.MaxStoreBytes >= 1 << 20 ? (1 << 20, "MiB") : (1 << 10, "KiB");
-        return $"the store takes {server.StoreBytes / unit} of {server.MaxStoreBytes / unit} {name} "
+        return $"{subject} {server.StoreBytes / unit} of {server.MaxStoreBytes / unit} {name} "
             + $"({percent} % of the quota){advice}";
     }
 

@@ -6,42 +6,53 @@ using RaftKv.Maintenance;
 namespace RaftKv.Node.Commands;
 
 /// <summary>The table of <c>client status</c>.</summary>
-internal sealed class StatusReport : ClusterStatus
+internal sealed class StatusReport : StoreStatus
 {
     private static readonly string[] _header =
         ["NODE", "ADDRESS", "ROLE", "TERM", "COMMIT", "APPLIED", "LEADER", "LAG", "RELEASE"];
 
+    private string[] Header => HasShards ? [.. _header, "SHARDS", "LEADS"] : _header;
+
+    private Configuration Members => First.Members;
+
+    private ShardStatusView? ShardView => HasShards ? new(this) : null;
+
     private IEnumerable<StatusDocument.Node> Nodes =>
-        Answers.OrderBy(answer => answer.Status?.Id.Value ?? int.MaxValue).Select(Describe);
+        First.Answers.OrderBy(answer => answer.Status?.Id.Value ?? int.MaxValue).Select(Describe);
 
     /// <summary>
     /// A header and a row for each server, by id. Servers that did not answer come last, with a shorter row.
     /// </summary>
-    public IEnumerable<string[]> Rows() => [_header, .. Nodes.Select(Row)];
+    public IEnumerable<string[]> Rows() => [Header, .. Nodes.Select(Row)];
 
     /// <summary>The rows with aligned columns.</summary>
     public IEnumerable<string> Lines()
     {
         var rows = Rows().ToArray();
-        var widths = Enumerable.Range(0, _header.Length)
-            .Select(column => rows.Where(row => row.Length == _header.Length).Max(row => row[column].Length)).ToArray();
+        var widths = Enumerable.Range(0, Header.Length)
+            .Select(column => rows.Where(row => row.Length == Header.Length).Max(row => row[column].Length)).ToArray();
         widths[0] = Math.Max(widths[0], rows.Max(row => row[0].Length));
         widths[1] = Math.Max(widths[1], rows.Max(row => row[1].Length));
         return rows.Select(row => string.Join("  ", row.Select((cell, column) => Aligned(cell, column, widths, row))));
     }
 
     /// <summary>The lines below the table, see <see cref="StatusRemarks"/>.</summary>
-    public IEnumerable<string> Remarks() =>
-        // A former leader may not know its successor yet. Ignore what it says about its followers.
-        Known.DistinctBy(server => server.Id).OrderBy(server => server.Id)
-            .Select(server => server.Id == Leader?.Id ? server : server with { Followers = [] })
-            .SelectMany(StatusRemarks.Of)
-            .Concat(RemarkOnNextFailure());
+    public IEnumerable<string> Remarks()
+    {
+        if (ShardView is not { } view)
+            return First.Servers.SelectMany(server => StatusRemarks.Of(server)).Concat(RemarkOnNextFailure("cluster"));
+        return First.Servers.SelectMany(server => StatusRemarks.Of(view.TotalOf(server), hasShards: true))
+            .Concat(RemarkOnNextFailure("controller"))
+            .Concat(DescribeShards(view.RemarksOn));
+    }
 
     /// <summary>The table, the remarks and the verdict as one JSON object.</summary>
     public string ToJson()
     {
-        var document = new StatusDocument(Problem(), Leader?.Id.Value, [.. Nodes], [.. Remarks()]);
+        var document = new StatusDocument(Problem(), First.Leader?.Id.Value, [.. Nodes], [.. Remarks()])
+        {
+            Groups = ShardView?.Groups.ToArray(),
+        };
         return JsonSerializer.Serialize(document, StatusDocumentJson.Default.StatusDocument);
     }
 
@@ -53,19 +64,20 @@ internal sealed class StatusReport : ClusterStatus
     }
 
     /// <summary>The owner of a single voter knows that it has no reserve.</summary>
-    private string[] RemarkOnNextFailure() => IndispensableVoters.ToArray() is [_, _, ..] voters
-        ? [$"The cluster stops if {string.Join(" or ", voters.Select(voter => voter.Name))} fails."]
+    private string[] RemarkOnNextFailure(string group) => First.IndispensableVoters.ToArray() is [_, _, ..] voters
+        ? [$"The {group} stops if {string.Join(" or ", voters.Select(voter => voter.Name))} fails."]
         : [];
 
     private string[] Row(StatusDocument.Node node)
     {
         if (node.Error is null)
         {
-            return
+            string[] cells =
             [
                 Text(node.Id), node.Address, node.Role!, Text(node.Term), Text(node.Commit), Text(node.Applied),
                 Text(node.Leader), Text(node.Lag), node.Release ?? "older",
             ];
+            return HasShards ? [.. cells, Text(node.Shards?.Count), Text(node.Leads?.Count)] : cells;
         }
 
         if (node.Id is not null)
@@ -80,17 +92,18 @@ internal sealed class StatusReport : ClusterStatus
         if (answer.Status is not { } server)
         {
             var id = Members.Members.FirstOrDefault(member => member.Address == answer.Address).Id;
-            return new(id == NodeId.None ? null : id.Value, answer.Address) { Error = answer.Failure!.Message };
+            var inMap = Map?.Nodes.FirstOrDefault(node => node.Address == answer.Address)?.Id;
+            return new(id == NodeId.None ? inMap : id.Value, answer.Address) { Error = answer.Failure!.Message };
         }
 
-        return new(server.Id.Value, answer.Address)
+        var row = new StatusDocument.Node(server.Id.Value, answer.Address)
         {
             Role = RoleOf(server),
             Term = server.Term.Value,
             Commit = server.Commit.Value,
             Applied = server.Applied.Value,
             Leader = server.Leader == NodeId.None ? null : server.Leader.Value,
-            Lag = Leader is { } leader ? Math.Max(0, leader.Commit.Value - server.Applied.Value) : null,
+            Lag = First.LagOf(server),
             Release = string.IsNullOrEmpty(server.Release) ? null : server.Release,
             ClassVersion = server.ClassVersion > 0 ? server.ClassVersion : null,
             StoreBytes = server.StoreBytes,
@@ -98,6 +111,7 @@ internal sealed class StatusReport : ClusterStatus
             Faults = server.Faults,
             Warnings = server.Warnings,
         };
+        return ShardView?.Complete(row, server) ?? row;
     }
 
     private string RoleOf(ServerStatus server) => Members.Find(server.Id)?.Role switch

@@ -29,6 +29,9 @@ public sealed class KvServerMeter : IDisposable
     ];
 
     private readonly KvServer _server;
+    private readonly MeteredStores _stores;
+    private volatile ShardSample? _shards;
+    private volatile bool _isDisposed;
 
     /// <summary>Publishes the metrics.</summary>
     /// <param name="server">The server to measure.</param>
@@ -36,9 +39,20 @@ public sealed class KvServerMeter : IDisposable
     /// The scope of the <see cref="Meter"/>. It distinguishes several servers in one process.
     /// </param>
     public KvServerMeter(KvServer server, object? scope = null)
+        : this(server, scope, sampleShards: null)
+    {
+    }
+
+    /// <summary>
+    /// Publishes the metrics of a node that may have shards, on its loop. Sizes and counts are then sums over the
+    /// shards. Roles, terms and indexes have no sum, so they are those of <paramref name="server"/>, the controller.
+    /// </summary>
+    internal KvServerMeter(KvServer server, object? scope, Func<ShardSample>? sampleShards)
     {
         ArgumentNullException.ThrowIfNull(server);
         _server = server;
+        _shards = sampleShards?.Invoke();
+        _stores = new MeteredStores(_shards?.Servers ?? [server]);
         // One program may host several classes, and exporters ignore the scope.
         KeyValuePair<string, object?>[]? tags =
             server.StateMachine.State.Class.Name is [_, ..] hostedName ? [new("class", hostedName)] : null;
@@ -52,6 +66,10 @@ public sealed class KvServerMeter : IDisposable
             AddMethods(code);
         if (server.Class is { } hosted)
             AddClass(hosted);
+        if (sampleShards is null)
+            return;
+        AddShards();
+        server.Replica.Background.Run(stopping => FollowShardsAsync(sampleShards, stopping));
     }
 
     /// <summary>The meter. Add further instruments of the same node to it.</summary>
@@ -60,8 +78,10 @@ public sealed class KvServerMeter : IDisposable
     /// <summary>Removes the metrics.</summary>
     public void Dispose()
     {
+        _isDisposed = true;
         _server.Replica.Storage.FlushSeconds = null;
         _server.Replica.Proposals.Seconds = null;
+        ShareHistograms();
         _server.Node.TimeSnapshotFlushes(null);
         _server.Meter = null;
         Meter.Dispose();
@@ -87,6 +107,45 @@ public sealed class KvServerMeter : IDisposable
             description: "1 for the role that this node has, 0 for the others.");
     }
 
+    private void AddShards()
+    {
+        Gauge("raftkv_shards", "Shards of the whole store.", () => _shards!.Shards);
+        Gauge("raftkv_shard_copies", "Shards that run on this node.", () => _shards!.Servers.Length);
+        Gauge("raftkv_shards_led", "Shards that this node leads.", () => _shards!.Led);
+        Gauge(
+            "raftkv_shards_without_leader", "Shards in which this node votes, and knows no leader.",
+            () => _shards!.WithoutLeader);
+        Gauge(
+            "raftkv_shards_without_spare_voter", "Shards that this node leads, and that one more failure can stop.",
+            () => _shards!.WithoutSpareVoter);
+        Gauge(
+            "raftkv_shard_lag_entries", "The most entries that a shard is behind, here or on a follower of this node.",
+            () => _shards!.LagEntries);
+        Counter(
+            "raftkv_shard_leader_changes_total", "Leader changes that this node saw in all its shards.",
+            _stores.Total(store => store.Replica.Raft.LeaderChanges));
+    }
+
+    private async Task FollowShardsAsync(Func<ShardSample> sample, CancellationToken stopping)
+    {
+        while (!_isDisposed)
+        {
+            _shards = sample();
+            _stores.Replace(_shards.Servers);
+            ShareHistograms();
+            await Task.Delay(_server.Replica.Raft.Options.ElectionTimeout, _server.Node.Time, stopping);
+        }
+    }
+
+    private void ShareHistograms()
+    {
+        foreach (var store in _stores.Servers)
+        {
+            store.Replica.Storage.FlushSeconds = _server.Replica.Storage.FlushSeconds;
+            store.Replica.Proposals.Seconds = _server.Replica.Proposals.Seconds;
+        }
+    }
+
     private void AddLog()
     {
         var (replica, raft) = (_server.Replica, _server.Replica.Raft);
@@ -99,26 +158,28 @@ public sealed class KvServerMeter : IDisposable
             () => replica.Applied.Value);
         Gauge(
             "etcd_server_proposals_pending", "Proposals of this node that are not applied yet.",
-            () => replica.Proposals.Count);
+            _stores.Sum(store => store.Replica.Proposals.Count));
         Counter(
             "etcd_server_proposals_failed_total", "Proposals of this node, and writes of its etcd API, with no result.",
-            () => replica.Proposals.Failed);
+            _stores.Total(store => store.Replica.Proposals.Failed));
         replica.Proposals.Seconds = Meter.CreateHistogram(
             "raftkv_proposal_duration_seconds", "s", "Time from a proposal to its result on the leader.", null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds });
         Gauge(
             "raftkv_log_entries", "Entries in the log since the last compaction.",
-            () => raft.LastIndex - raft.Log.BaseIndex);
-        Gauge("raftkv_log_bytes", "Payload bytes in the log.", () => raft.Log.PayloadBytes, "By");
+            _stores.Sum(store => store.Replica.Raft.LastIndex - store.Replica.Raft.Log.BaseIndex));
+        Gauge(
+            "raftkv_log_bytes", "Payload bytes in the log.",
+            _stores.Sum(store => store.Replica.Raft.Log.PayloadBytes), "By");
         Counter(
             "raftkv_append_entries_sent_total", "AppendEntries messages sent to followers, heartbeats included.",
-            () => replica.Outbox.AppendEntriesSent);
+            _stores.Total(store => store.Replica.Outbox.AppendEntriesSent));
         replica.Storage.FlushSeconds = Meter.CreateHistogram(
             "etcd_disk_wal_fsync_duration_seconds", "s", "Time to write and fsync a batch of the log.", null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds });
         Gauge(
             "raftkv_disk_delay_seconds", "How long the current flush of the log has taken.",
-            () => replica.Storage.FlushAge.TotalSeconds, "s");
+            () => _stores.Servers.Append(_server).Max(store => store.Replica.Storage.FlushAge.TotalSeconds), "s");
         Counter(
             "etcd_disk_wal_write_bytes_total", "Bytes written to the log.", () => _server.Node.BytesWritten.Log, "By");
         Counter(
@@ -127,7 +188,9 @@ public sealed class KvServerMeter : IDisposable
         _server.Node.TimeSnapshotFlushes(Meter.CreateHistogram(
             "etcd_disk_backend_commit_duration_seconds", "s", "Time to fsync a part of a snapshot.", null,
             new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds }));
-        Gauge("raftkv_snapshot_bytes", "Size of the newest snapshot.", () => replica.Snapshots.NewestBytes, "By");
+        Gauge(
+            "raftkv_snapshot_bytes", "Size of the newest snapshot.",
+            _stores.Sum(store => store.Replica.Snapshots.NewestBytes), "By");
         Gauge(
             "raftkv_last_backup_timestamp_seconds",
             "The time of the last backup from this node, in seconds since 1970; 0: none since it started.",
@@ -136,16 +199,23 @@ public sealed class KvServerMeter : IDisposable
 
     private void AddClients()
     {
-        var machine = _server.StateMachine;
+        var operations = (
+            from operation in LabelNames<KvOperation>.All
+            from result in LabelNames<KvStatus>.All
+            let total = _stores.Total(store => store.Operations.Of(operation.Value, result.Value))
+            select ((operation.Value, result.Value), total)).ToDictionary();
+        var repeatedRequests = _stores.Total(store => store.RepeatedRequests);
+        var repeatedWrites = _stores.Total(store => store.StateMachine.RepeatedWrites);
         Meter.CreateObservableCounter(
-            "raftkv_operations_total", _server.Operations.Measure,
+            "raftkv_operations_total",
+            () => OperationCounts.Measure((operation, result) => operations[(operation, result)]()),
             description: "Commands of clients that this node has answered.");
         Meter.CreateObservableCounter(
             "raftkv_client_retries_total",
             () => (Measurement<long>[])
             [
-                Labelled(_server.RepeatedRequests, "found", "under_way"),
-                Labelled(machine.RepeatedWrites, "found", "applied"),
+                Labelled(repeatedRequests(), "found", "under_way"),
+                Labelled(repeatedWrites(), "found", "applied"),
             ],
             description: "Requests that a client has retried, by the state of the first attempt.");
         var refusals = _server.Node.Rpc.RefusalCounts;
@@ -154,23 +224,26 @@ public sealed class KvServerMeter : IDisposable
             () => LabelNames<RefusalCause>.All.Select(cause => Labelled(refusals[cause.Value], "cause", cause.Label)),
             description: "Calls that this node has refused or ended to protect itself, by cause.");
         Gauge("raftkv_connections", "Open connections of clients and other nodes.", () => _server.ConnectionCount);
-        Gauge("raftkv_sessions", "Open client sessions.", () => machine.SessionCount);
-        Gauge("raftkv_keys", "Keys in the store.", () => machine.KeyCount);
-        Gauge("raftkv_leases", "Leases in the store.", () => machine.LeaseCount);
-        Gauge("raftkv_watches", "Requests that wait for changes at this node.", () => _server.Watches.Count);
+        Gauge("raftkv_sessions", "Open client sessions.", _stores.Sum(store => store.StateMachine.SessionCount));
+        Gauge("raftkv_keys", "Keys in the store.", _stores.Sum(store => store.StateMachine.KeyCount));
+        Gauge("raftkv_leases", "Leases in the store.", _stores.Sum(store => store.StateMachine.LeaseCount));
+        Gauge(
+            "raftkv_watches", "Requests that wait for changes at this node.",
+            _stores.Sum(store => store.Watches.Count));
         Gauge(
             "raftkv_history_bytes", "Size of the old values that clients can still read.",
-            () => machine.SettledHistoryBytes, "By");
+            _stores.Sum(store => store.StateMachine.SettledHistoryBytes), "By");
         Gauge(
             "etcd_mvcc_db_total_size_in_bytes", "Size of the store that counts towards the quota.",
-            () => _server.UsedBytes, "By");
+            _stores.Sum(store => store.UsedBytes), "By");
         Gauge(
             "etcd_mvcc_db_total_size_in_use_in_bytes", "The same, because the size counts no free space.",
-            () => _server.UsedBytes, "By");
+            _stores.Sum(store => store.UsedBytes), "By");
         Gauge(
             "etcd_server_quota_backend_bytes",
             "Size at which the store refuses to grow: the quota, or an estimate if the memory runs out first.",
-            () => _server.Capacity.Bytes, "By");
+            () => _shards is null ? _server.Capacity.Bytes : _shards.CapacityBytes ?? _server.StateMachine.QuotaBytes,
+            "By");
     }
 
     private void AddMethods(IHostedClass code)

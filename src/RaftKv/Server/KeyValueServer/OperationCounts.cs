@@ -31,10 +31,13 @@ internal sealed class OperationCounts
     /// <summary>
     /// Returns the number of successes of each operation, and of every other result that has occurred.
     /// </summary>
-    public IEnumerable<Measurement<long>> Measure() =>
+    public IEnumerable<Measurement<long>> Measure() => Measure(Of);
+
+    /// <summary>The same for any counts.</summary>
+    public static IEnumerable<Measurement<long>> Measure(Func<KvOperation, KvStatus, long> countOf) =>
         from operation in LabelNames<KvOperation>.All
         from result in LabelNames<KvStatus>.All
-        let count = Of(operation.Value, result.Value)
+        let count = countOf(operation.Value, result.Value)
         where count > 0 || result.Value == KvStatus.Ok
         select new Measurement<long>(count, new("operation", operation.Label), new("result", result.Label));
 

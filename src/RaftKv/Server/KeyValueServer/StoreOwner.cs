@@ -48,7 +48,8 @@ internal sealed class StoreOwner(
         (hosted?.WithWarnings(status) ?? warnings.AddTo(status)) with
         {
             StoreBytes = machine.UsedBytes,
-            MaxStoreBytes = settings.Limits.MaxStoreBytes,
+            // A controller stands for its node, whose shards share the quota.
+            MaxStoreBytes = settings.IsController ? machine.QuotaBytes : settings.Limits.MaxStoreBytes,
             Sessions = machine.SessionCount,
             MaxSessions = settings.Limits.MaxSessions,
         };

@@ -32,14 +32,15 @@ internal sealed class StoreCapacity : IDisposable
     }
 
     /// <summary>The size, in the bytes that count towards the quota; 0: no limit. Any thread may read it.</summary>
-    public long Bytes => (_settings.Limits.MaxStoreBytes, _fullAtBytes) switch
-    {
-        (var quota, 0) => quota,
-        (0, var fullAt) => fullAt,
-        var (quota, fullAt) => Math.Min(quota, fullAt),
-    };
+    public long Bytes => LowerLimit(_settings.Limits.MaxStoreBytes, _fullAtBytes);
+
+    /// <summary>The same for all shards of the node together, from their total size. Call it on the loop.</summary>
+    public long OfNodeAt(long usedBytes) => LowerLimit(_machine.QuotaBytes, EstimateAt(usedBytes));
 
     public void Dispose() => _heap.Measured -= Estimate;
+
+    private static long LowerLimit(long quota, long fullAt) =>
+        quota == 0 || fullAt == 0 ? Math.Max(quota, fullAt) : Math.Min(quota, fullAt);
 
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
@@ -48,20 +49,21 @@ internal sealed class StoreCapacity : IDisposable
             Estimate();
     }
 
-    /// <summary>Assumes that the store grows by data like the present data.</summary>
     private void Estimate()
     {
         _usedBytes = _machine.UsedBytes;
-        if (_memory.SmallestVoter.Bytes == 0)
-        {
-            _fullAtBytes = 0;
-            return;
-        }
+        _fullAtBytes = EstimateAt(_usedBytes);
+    }
 
+    /// <summary>Assumes that the store grows by data like the present data.</summary>
+    private long EstimateAt(long usedBytes)
+    {
+        if (_memory.SmallestVoter.Bytes == 0)
+            return 0;
         var freeMemory = Math.Max(0, _memory.FreeBytes);
         var usedMemory = Math.Max(1, _memory.ShareBytes - freeMemory);
         // Values on the disk raise this ratio. In a nearly empty store, the fixed memory would push it far below 1.
-        var sizePerMemory = Math.Max(1, (double)_usedBytes / usedMemory);
-        _fullAtBytes = Math.Max(1, (long)(_usedBytes + (freeMemory * sizePerMemory)));
+        var sizePerMemory = Math.Max(1, (double)usedBytes / usedMemory);
+        return Math.Max(1, (long)(usedBytes + (freeMemory * sizePerMemory)));
     }
 }
