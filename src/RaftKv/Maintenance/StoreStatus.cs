@@ -12,7 +12,7 @@ internal class StoreStatus
     /// <summary>Keeps a node's answers from taking one long turn of its loop.</summary>
     private const int ShardsAtOnce = 32;
 
-    private readonly List<NodeSurvey> _nodes = [];
+    private readonly List<AskedNode> _nodes = [];
     private ClusterStatus[] _shards = [];
 
     /// <summary>The first group, with an answer for each node. With shards, it is the controller.</summary>
@@ -80,7 +80,7 @@ internal class StoreStatus
         return results;
     }
 
-    private static async Task<ClusterStatus> AskShardAsync(int shard, IEnumerable<NodeSurvey> nodes)
+    private static async Task<ClusterStatus> AskShardAsync(int shard, IEnumerable<AskedNode> nodes)
     {
         var answers = await AllAsync(nodes.Select(node => node.AskAsync(ShardMap.GroupOf(GroupId.First, shard))));
         var status = new ClusterStatus(shard);
@@ -96,7 +96,7 @@ internal class StoreStatus
     {
         for (var addresses = clerk.Endpoints; addresses.Count > 0; addresses = NotAsked())
         {
-            NodeSurvey[] nodes = [.. addresses.Select(address => new NodeSurvey(clerk, address, cancellationToken))];
+            AskedNode[] nodes = [.. addresses.Select(address => new AskedNode(clerk, address, cancellationToken))];
             _nodes.AddRange(nodes);
             First.Add(await AllAsync(nodes.Select(node => node.BeginAsync())));
             Map = _nodes.Select(node => node.Map).MaxBy(map => map?.Version);
@@ -124,7 +124,7 @@ internal class StoreStatus
         await AskEachAsync([.. unclear.Select(shard => shard.Shard)], _ => _nodes);
     }
 
-    private async Task AskEachAsync(IEnumerable<int> shards, Func<int, IEnumerable<NodeSurvey>> nodesOf)
+    private async Task AskEachAsync(IEnumerable<int> shards, Func<int, IEnumerable<AskedNode>> nodesOf)
     {
         foreach (var batch in shards.Chunk(ShardsAtOnce))
         {

@@ -239,6 +239,19 @@ internal sealed class OperatorLab : Lab
         return missing;
     }
 
+    /// <summary>Like <see cref="Recover"/>, but replaces the backup, and starts nothing.</summary>
+    public void RecoverToBackup(Machine machine, params Machine[] survivors)
+    {
+        IDisk[] copies = [.. survivors.Select(Copy)];
+        machine.Run(async platform =>
+        {
+            using var recovery = await StoreRecovery.OpenAsync(machine.Options, 0, platform.Disk);
+            foreach (var copy in copies)
+                await recovery.AddSurvivorAsync(copy);
+            await recovery.SaveAsync(Backups, "backup");
+        });
+    }
+
     /// <summary>Lets a firewall refuse or allow new connections in one direction.</summary>
     public void SetRefusals(Machine[] diallers, Machine[] receivers, bool refuses)
     {

@@ -48,7 +48,12 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.Contains("`raftkv etcd` needs one group", await RunAsync(ExitCode.Usage, ofEtcd));
         await RunAsync(ExitCode.Usage, [.. ofEtcd, "--wal-dir", _directory.File("log")]);
         Assert.False(Directory.Exists(_directory.File("log")));
-        await RunAsync(ExitCode.Good, restore);
+        Assert.Contains("--copies 2 needs", await RunAsync(ExitCode.Usage, [.. restore, "--copies", "2"]));
+        Assert.Contains("one node can stop shards 1-3", await RunAsync(ExitCode.Good, restore));
+        string[] toBackup = ["recover", "--to-backup", _directory.File("survived.backup"), .. Flags("old")];
+        await RunAsync(ExitCode.Good, toBackup);
+        Assert.Contains("exists already", await RunAsync(ExitCode.Usage, toBackup));
+        await RunAsync(ExitCode.Good, ["snapshot", "restore", _directory.File("survived.backup"), .. Flags("third")]);
         Assert.Contains("shard 3 ", await RunAsync(ExitCode.Good, ["recover", .. Flags("old")]));
         Assert.Contains(
             "another cluster",
@@ -58,7 +63,7 @@ public sealed class DataDirectoryTests : IDisposable
             File.Copy(file, Path.Combine(survivor, Path.GetFileName(file)));
         await RunAsync(ExitCode.Good, ["recover", "--accept-data-loss", "--from", survivor, .. Flags("old")])
             .WaitAsync(TimeSpan.FromMinutes(2));
-        foreach (var data in (string[])["old", "new"])
+        foreach (var data in (string[])["old", "new", "third"])
         {
             await ServeAsync(data, async clerk =>
             {

@@ -134,7 +134,12 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
     public async Task Every_metric_of_the_dashboard_and_the_alerts_exists(string file)
     {
         await StartAsync(1);
-        var exported = MetricName().Matches((await GetAsync(1, "metrics")).Text).Select(name => name.Value);
+        var (machine, _, _, server) = _nodes[0];
+        using var withShards = new PrometheusText(this);
+        using var meter = await machine.RunAsync(
+            _ => Task.FromResult(new KvServerMeter(server, this, () => new ShardSample(1, [server]))));
+        var text = (await GetAsync(1, "metrics")).Text + withShards.Write();
+        var exported = MetricName().Matches(text).Select(name => name.Value);
         var named = MetricName().Matches(Repository.Read(file))
             .Select(name => name.Value).ToHashSet();
         Assert.NotEmpty(named);

@@ -6,7 +6,7 @@ using RaftKv.Rpc;
 namespace RaftKv.Maintenance;
 
 /// <summary>Asks one node about its groups, over one connection and without retries. Use it on the loop.</summary>
-internal sealed class NodeSurvey(Clerk clerk, string address, CancellationToken cancellationToken) : IDisposable
+internal sealed class AskedNode(Clerk clerk, string address, CancellationToken cancellationToken) : IDisposable
 {
     private static readonly KvCommand _readMap = new(KvRequest.Get(ShardMap.Key), default, new(1), new(1))
     {
