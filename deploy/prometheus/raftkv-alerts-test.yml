@@ -161,3 +161,67 @@ tests:
         exp_alerts:
           - exp_labels: { severity: critical, job: raftkv, instance: a }
             exp_annotations: { summary: "The keys take 50% of the heap of a" }
+
+  - name: shards lose a copy and then their leader, while the controller works
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_has_leader{job="raftkv",instance="a"}', values: "1x30" }
+      - { series: 'raftkv_shards{job="raftkv",instance="a"}', values: "8x30" }
+      - { series: 'raftkv_shards_led{job="raftkv",instance="a"}', values: "5x30" }
+      - { series: 'raftkv_shards_led{job="raftkv",instance="d"}', values: "3x20 stale" }
+      - { series: 'raftkv_shards_without_spare_voter{job="raftkv",instance="d"}', values: "0x10 3x9 stale" }
+      - { series: 'raftkv_shards_without_leader{job="raftkv",instance="a"}', values: "0x20 1x10" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvShardsInDanger }
+      - { eval_time: 20m, alertname: RaftKvShardsDown }
+      - { eval_time: 20m, alertname: RaftKvNoLeader }
+      - eval_time: 15m
+        alertname: RaftKvShardsInDanger
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv }
+            exp_annotations: { summary: "One more failure can stop 3 of the shards" }
+      - eval_time: 25m
+        alertname: RaftKvShardsDown
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv }
+            exp_annotations: { summary: "No node leads 3 of the shards" }
+      - eval_time: 25m
+        alertname: RaftKvNoLeader
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv, instance: a }
+            exp_annotations: { summary: "a knows no leader" }
+
+  - name: a node of an older release does not say which shards it leads
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_has_leader{job="raftkv",instance="b"}', values: "1x10" }
+      - { series: 'raftkv_shards{job="raftkv",instance="a"}', values: "8x10" }
+      - { series: 'raftkv_shards_led{job="raftkv",instance="a"}', values: "4x10" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvShardsDown }
+
+  - name: a node that has left the controller is judged by its shards
+    interval: 1m
+    input_series:
+      - { series: 'etcd_server_proposals_committed_total{job="raftkv",instance="a"}', values: "50000x40" }
+      - { series: 'etcd_server_proposals_applied_total{job="raftkv",instance="d"}', values: "9x40" }
+      - { series: 'etcd_server_has_leader{job="raftkv",instance="d"}', values: "0x40" }
+      - { series: 'etcd_server_is_learner{job="raftkv",instance="d"}', values: "1x40" }
+      - { series: 'raftkv_term{job="raftkv",instance="d"}', values: "3x40" }
+      - { series: 'raftkv_shard_copies{job="raftkv",instance="d"}', values: "4x40" }
+      - { series: 'raftkv_shard_lag_entries{job="raftkv",instance="d"}', values: "0x10 20000x30" }
+      - { series: 'raftkv_shard_leader_changes_total{job="raftkv",instance="d"}', values: "0 16x9 16+4x30" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvNoLeader }
+      - { eval_time: 10m, alertname: RaftKvNodeLags }
+      - { eval_time: 10m, alertname: RaftKvLeaderChangesOften }
+      - eval_time: 20m
+        alertname: RaftKvShardLags
+        exp_alerts:
+          - exp_labels: { severity: warning, job: raftkv, instance: d }
+            exp_annotations: { summary: "A shard is 20k entries behind on d, or on one of its followers" }
+      - eval_time: 35m
+        alertname: RaftKvLeaderChangesOften
+        exp_alerts:
+          - exp_labels: { severity: warning, job: raftkv, instance: d }
+            exp_annotations: { summary: "d saw 15 changes of the leader in 15 minutes" }

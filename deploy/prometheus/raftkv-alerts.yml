@@ -23,17 +23,48 @@ groups:
           summary: "If one more node fails, nobody can read or write"
 
       - alert: RaftKvNoLeader
-        # A node that has joined a sharded store is in no group of the founders, so it never knows their leader.
+        # A node with shards need not be in the controller, and then never knows its leader.
         expr: >-
           etcd_server_has_leader{job="raftkv"} == 0
-          unless (raftkv_term{job="raftkv"} == 0 and etcd_server_is_learner{job="raftkv"} == 1)
+          unless (etcd_server_is_learner{job="raftkv"} == 1
+            and (raftkv_term{job="raftkv"} == 0 or raftkv_shard_copies{job="raftkv"} > 0))
+          or raftkv_shards_without_leader{job="raftkv"} > 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} knows no leader"
 
+      - alert: RaftKvShardsDown
+        # Counting leaders also finds a shard without any running copy. Nodes before release 0.10.0 report no count.
+        expr: >-
+          max by (job) (raftkv_shards{job="raftkv"}) - sum by (job) (raftkv_shards_led{job="raftkv"}) > 0
+          unless on (job) (etcd_server_has_leader{job="raftkv"} unless raftkv_shards{job="raftkv"})
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "No node leads {{ $value }} of the shards"
+
+      - alert: RaftKvShardsInDanger
+        expr: sum by (job) (raftkv_shards_without_spare_voter{job="raftkv"}) > 0
+        for: 3m
+        labels: { severity: critical }
+        annotations:
+          summary: "One more failure can stop {{ $value }} of the shards"
+
+      - alert: RaftKvShardLags
+        expr: raftkv_shard_lag_entries{job="raftkv"} > 10000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            A shard is {{ $value | humanize }} entries behind on {{ $labels.instance }}, or on one of its followers
+
       - alert: RaftKvLeaderChangesOften
-        expr: increase(etcd_server_leader_changes_seen_total{job="raftkv"}[15m]) >= 4
+        # The average shard may have twice as many, because its leader moves back after a restart.
+        expr: >-
+          increase(etcd_server_leader_changes_seen_total{job="raftkv"}[15m]) >= 4
+          or increase(raftkv_shard_leader_changes_total{job="raftkv"}[15m])
+          / (max_over_time(raftkv_shard_copies{job="raftkv"}[15m]) > 0) >= 8
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -58,6 +89,7 @@ groups:
           max by (job) (etcd_server_proposals_committed_total{job="raftkv"})
           - on (job) group_right ()
           etcd_server_proposals_applied_total{job="raftkv"} > 10000
+          unless (etcd_server_is_learner{job="raftkv"} == 1 and raftkv_shard_copies{job="raftkv"})
         for: 5m
         labels: { severity: warning }
         annotations:

@@ -17,7 +17,7 @@ internal sealed class ShardSample
         Raft[] rafts = [.. Servers.Select(server => server.Replica.Raft)];
         var leaders = Array.FindAll(rafts, raft => raft.Role == Role.Leader);
         Led = leaders.Length;
-        WithoutLeader = rafts.Count(raft => raft.Configuration.IsVoter(raft.Id) && !raft.HasLeaderAndData);
+        WithoutLeader = rafts.Count(raft => raft.Configuration.IsVoter(raft.Id) && raft.Leader == NodeId.None);
         WithoutSpareVoter = leaders.Count(leader => !HasSpareVoter(leader));
         var unapplied = Servers.Select(server => server.Replica.Raft.CommitIndex - server.Replica.Applied);
         LagEntries = unapplied.Concat(leaders.SelectMany(LagsOfFollowers)).Append(0).Max();
