@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
@@ -21,6 +22,9 @@ public sealed partial class Clerk
     /// <exception cref="ClerkUnavailableException">No leader responded in time.</exception>
     public ValueTask<ClusterMembers> GetMembersAsync(CancellationToken cancellationToken = default) =>
         _administration.AskMembersAsync(new MembershipRequest([], WhenSettled: false), cancellationToken);
+
+    /// <summary>Creates connections of their own to single nodes, with this Clerk's identity.</summary>
+    internal NodeCalls CallNodes() => new(_platform, _options);
 
     /// <summary>Reads the members when no change of them is in progress.</summary>
     internal async ValueTask<Configuration> GetSettledMembersAsync(CancellationToken cancellationToken) =>
@@ -97,4 +101,11 @@ public sealed partial class Clerk
         _administration.ReadPiecesAsync(server, isBackup: true, cancellationToken);
 
     internal AdministrationCalls Administration => _administration;
+
+    /// <inheritdoc cref="ClerkOptions.AttemptTimeout"/>
+    internal TimeSpan AttemptTimeout => _options.AttemptTimeout;
+
+    /// <summary>Opens a connection as to an endpoint, on the loop. The caller closes it.</summary>
+    internal RpcChannel Dial(string address) =>
+        Open(_platform, address, _options with { Trust = new EndpointTrust([address]) });
 }
