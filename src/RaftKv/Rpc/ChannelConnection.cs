@@ -128,8 +128,8 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
                     Answer(correlation, reply);
                 break;
             case FrameKind.Rejection:
-                if (ReplyCodec.TryReadRejection(frame.Body, out var reason, out error))
-                    Calls.Complete(correlation, RpcResult.Failed(RpcOutcome.Rejected, reason));
+                if (ReplyCodec.TryReadRejection(frame.Body, out var rejection, out error))
+                    Calls.Complete(correlation, ResultOf(rejection));
                 break;
             case FrameKind.HelloReply:
                 break;
@@ -196,6 +196,10 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
         Calls.Dispose();
         Lost(RpcResult.Failed(RpcOutcome.ConnectionLost, "the channel was closed"));
     }
+
+    /// <summary>A full connection has the same outcome whichever end has the lower limit, so callers retry.</summary>
+    private static RpcResult ResultOf(RequestRejection rejection) =>
+        RpcResult.Failed(rejection.IsTemporary ? RpcOutcome.NotSent : RpcOutcome.Rejected, rejection.Reason);
 
     private void NoteArrival()
     {

@@ -151,10 +151,10 @@ internal sealed class RpcReply : IClientFlow
     }
 
     /// <summary>Says that the request was not processed. The client may try another server.</summary>
-    public void Reject(string reason)
+    public void Reject(string reason, bool isTemporary = false)
     {
         if (Take() is { } connection)
-            connection.Answer(ReplyCodec.WriteRejection(connection.Frames, _correlation, reason));
+            connection.Answer(ReplyCodec.WriteRejection(connection.Frames, _correlation, new(reason, isTemporary)));
     }
 
     private RpcServerConnection? Take()

@@ -9,7 +9,7 @@ internal enum RpcOutcome : byte
     /// <summary>The server responded: see <see cref="RpcResult.Reply"/>.</summary>
     Replied = 1,
 
-    /// <summary>The request was not sent. The command was not applied.</summary>
+    /// <summary>The request was not sent, or the connection had no room for it. The command was not applied.</summary>
     NotSent,
 
     /// <summary>The server refused the connection and will refuse it again. The command was not applied.</summary>

@@ -339,7 +339,7 @@ internal sealed class RpcServerConnection : IConnectionHandler, IDisposable
         if (_unanswered++ >= _server.Options.MaxRequestsInFlight)
         {
             _server.RefusalCounts.Add(RefusalCause.ConnectionCalls);
-            reply.Reject($"{_unanswered - 1} requests of this connection are in flight");
+            reply.Reject($"{_unanswered - 1} requests of this connection are in flight", isTemporary: true);
             return null;
         }
 

@@ -66,15 +66,21 @@ internal static class ReplyCodec
     }
 
     /// <summary>Creates the frame that rejects a request.</summary>
-    public static ReadOnlySpan<byte> WriteRejection(FrameWriter frames, ulong correlation, string reason) =>
-        Body.Write(frames, FrameKind.Rejection, correlation, new Protocol.Rejection { Reason = reason });
-
-    /// <summary>Decodes the reason of a rejection.</summary>
-    public static bool TryReadRejection(
-        ReadOnlySpan<byte> body, [NotNullWhen(true)] out string? reason, [NotNullWhen(false)] out string? error)
+    public static ReadOnlySpan<byte> WriteRejection(FrameWriter frames, ulong correlation, RequestRejection rejection)
     {
-        reason = Body.TryParse(_rejection, body, out var parsed, out error) ? parsed.Reason : null;
-        return reason is not null;
+        var message = new Protocol.Rejection { Reason = rejection.Reason, IsTemporary = rejection.IsTemporary };
+        return Body.Write(frames, FrameKind.Rejection, correlation, message);
+    }
+
+    /// <summary>Decodes a rejection.</summary>
+    public static bool TryReadRejection(
+        ReadOnlySpan<byte> body, [NotNullWhen(true)] out RequestRejection? rejection,
+        [NotNullWhen(false)] out string? error)
+    {
+        rejection = Body.TryParse(_rejection, body, out var parsed, out error)
+            ? new RequestRejection(parsed.Reason, parsed.IsTemporary)
+            : null;
+        return rejection is not null;
     }
 
     /// <summary>Converts a result without its page, session, results, leases or events.</summary>

@@ -110,7 +110,7 @@ public sealed class WireSampleTests
         Add("leases", Reply(new() { Leases = [new(7, TimeSpan.FromSeconds(5)) { Keys = ["key"] }] }));
         Add("events", Reply(new() { Events = new([new(item, null), new(new("key", default), item)], 9) }));
         Add("refusal", Reply(KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, 3, 4)));
-        Add("rejection", ReplyCodec.WriteRejection(frames, 3, "busy"));
+        Add("rejection", ReplyCodec.WriteRejection(frames, 3, new("busy")));
         Add("progress", new ProgressReport(9, [3, 4, 9], [5]).Write(frames));
         return samples;
 

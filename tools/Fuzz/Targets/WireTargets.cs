@@ -66,9 +66,9 @@ internal static class WireTargets
         MemoryFactor = 200,
     };
 
-    public static Target Rejection() => new CodecTarget<string>(
-        "rejection", ["the server is busy"], ReplyCodec.TryReadRejection,
-        reason => Body(ReplyCodec.WriteRejection(new FrameWriter(), 1, reason)));
+    public static Target Rejection() => new CodecTarget<RequestRejection>(
+        "rejection", [new("no such group"), new("the server is busy", IsTemporary: true)], ReplyCodec.TryReadRejection,
+        rejection => Body(ReplyCodec.WriteRejection(new FrameWriter(), 1, rejection)));
 
     public static Target Progress() => new CodecTarget<ProgressReport>(
         "progress", [new(9, [3, 4, 9], [5]), new(null, [], [1])], ProgressReport.TryRead,

@@ -49,7 +49,7 @@ internal sealed class ClerkConnection : LoadConnection
     private string EndOf(in Frame frame)
     {
         if (frame.Kind == FrameKind.Rejection)
-            return ReplyCodec.TryReadRejection(frame.Body, out var reason, out var unreadable) ? reason : unreadable;
+            return ReplyCodec.TryReadRejection(frame.Body, out var why, out var unreadable) ? why.Reason : unreadable;
         if (frame.Body.Length > LongestDecodedBytes)
             return Answers.Ok;
         if (!ReplyCodec.TryRead(frame.Body, out var reply, out var error))
