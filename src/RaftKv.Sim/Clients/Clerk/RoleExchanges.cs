@@ -43,7 +43,7 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
     private async void Exchange(NodePlatform platform)
     {
         var known = cluster.Current;
-        if (await TrySwapAsync(platform))
+        if (await TrySwapAsync(platform, known))
         {
             var revision = known.Groups[0].Revision;
             var index = known.Groups[0].Applied;
@@ -65,12 +65,14 @@ internal sealed class RoleExchanges(SimWorld world, SimCluster cluster, ClerkUse
         .Any(server => !server.Replica.Raft.IsBlank && server.Replica.Applied < index);
 
     /// <summary>Each value has a new secret. So an attempt in doubt cannot take effect after a later one.</summary>
-    private async Task<bool> TrySwapAsync(NodePlatform platform)
+    private async Task<bool> TrySwapAsync(NodePlatform platform, KnownCluster known)
     {
         var options = new ClerkOptions
         {
             ClusterId = SimCluster.ClusterId,
             Endpoints = cluster.Addresses,
+            // The operator may give one of these addresses to another cluster before the exchange ends.
+            Founding = () => known.Founding,
             OperationTimeout = cluster.Machines[0].Options.Replica.Raft.ElectionTimeout * 6,
         };
         await using var clerk = new Clerk(platform, options);

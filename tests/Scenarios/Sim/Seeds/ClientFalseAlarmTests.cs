@@ -80,6 +80,30 @@ public sealed class ClientFalseAlarmTests
     }
 
     [Fact]
+    public void An_exchange_of_roles_does_not_count_if_it_reaches_another_cluster()
+    {
+        var (run, cluster) = Clusters.Create(_plain);
+        Clusters.Start(run, cluster);
+        foreach (var machine in cluster.Machines)
+            machine.Stop();
+        var users = new ClerkUsers();
+        new RoleExchanges(run.World, cluster, users, meanInterval: default).BeginExchange();
+        run.World.RunFor(_plain.ElectionTimeout / 10);
+
+        var lent = cluster.Lent = cluster.Machines[0];
+        lent.Directory = "other";
+        lent.Configure = cluster.NewCluster("another cluster", shards: 0).Observe;
+        lent.Install(shards: 0, RaftKv.Storage.FirstStart.Founds(new([lent.Member])), others: []);
+        lent.Host.Exit();
+        lent.Host.Start();
+        run.World.RunFor(_plain.ElectionTimeout * 10);
+
+        Assert.Null(run.World.Failure);
+        Assert.Equal(Role.Leader, lent.Server!.Replica.Raft.Role);
+        Assert.Null(users.Settled);
+    }
+
+    [Fact]
     public void A_lost_AuthEnable_before_many_lost_changes_of_the_users_gets_a_verdict()
     {
         const int LostChanges = 12;
