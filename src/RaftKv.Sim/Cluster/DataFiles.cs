@@ -42,12 +42,19 @@ internal sealed class DataFiles(SimVolume volume, string directory)
     /// <inheritdoc cref="SimVolume.RefuseDeletion"/>
     public IOException RefuseDeletion(string name) => volume.RefuseDeletion(_prefix + name);
 
-    /// <summary>Counts the snapshots of a group that need no other file, and that the node has not given up.</summary>
-    public int WholeSnapshotsOf(GroupId group) => Names.Count(name =>
-        SnapshotHeader.TryParseName(name, out var owner, out var id)
-        && owner == group
-        && name == SnapshotHeader.FileName(group, id)
-        && !volume.Files[_prefix + name].HasOutlivedDeletion);
+    /// <summary>Lists the snapshots of a group that need no other file, and that the node has not given up.</summary>
+    public List<SnapshotId> WholeSnapshotsOf(GroupId group)
+    {
+        List<SnapshotId> whole = [];
+        foreach (var name in Names)
+        {
+            if (SnapshotHeader.TryParseName(name, out _, out var id) && name == SnapshotHeader.FileName(group, id)
+                && !volume.Files[_prefix + name].HasOutlivedDeletion)
+                whole.Add(id);
+        }
+
+        return whole;
+    }
 
     public bool Has(string name) => volume.Files.ContainsKey(_prefix + name);
 

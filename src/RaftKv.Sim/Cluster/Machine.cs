@@ -96,7 +96,7 @@ internal sealed class Machine
     /// <summary>The generation of the host in which an operator has last deleted the node's log.</summary>
     public int? LostLogIn { get; set; }
 
-    /// <summary>Changes the options at each start of the node.</summary>
+    /// <summary>The operator's options for each start of the node. A fault uses <see cref="Hooks"/>.</summary>
     public Func<StoreNodeOptions, StoreNodeOptions> Configure { get; set; } = static options => options;
 
     /// <summary>The live heap that the platform reports; null: it has no such figure.</summary>
@@ -105,7 +105,7 @@ internal sealed class Machine
     /// <summary>The times in which faults have filled the heap.</summary>
     public List<Checks.Shortage> Shortages { get; } = [];
 
-    /// <summary>Changes the network at each start of the node.</summary>
+    /// <summary>The operator's network for each start of the node. A fault uses <see cref="Hooks"/>.</summary>
     public Func<INetwork, StoreNodeOptions, INetwork> Network { get; set; } = static (network, _) => network;
 
     /// <summary>The node; null until it has read its data, and after its process has ended.</summary>
@@ -126,8 +126,7 @@ internal sealed class Machine
     /// <summary>Says whether a call of those services waits for the hash of a password.</summary>
     public Func<bool> IsHashing { get; set; } = static () => false;
 
-    /// <summary>The other thread of a class begins no job before this task has ended.</summary>
-    public Task WorkerDelay { get; set; } = Task.CompletedTask;
+    public MachineHooks Hooks { get; } = new();
 
     /// <summary>Whether the process has met an error, and ends in this instant.</summary>
     public bool IsExiting => _exitingGeneration == Host.Generation;
@@ -316,8 +315,8 @@ internal sealed class Machine
         };
         try
         {
-            options = Configure(options);
-            var network = Network(platform.Network, options);
+            options = Hooks.Apply(Configure(options));
+            var network = Hooks.Apply(Network(platform.Network, options), options);
             if (IsMonitored)
                 network = new TappedNetwork(network, accepted => new PortTap(_world, this, accepted.RemoteAddress));
             platform = platform with { Network = network };

@@ -6,7 +6,7 @@ using RaftKv.Rpc;
 namespace RaftKv.Sim.Cluster;
 
 /// <summary>A network on which each peer has a certificate.</summary>
-/// <param name="network">The network without certificates.</param>
+/// <param name="network">The network. If it has certificates, too, a member needs the right of both.</param>
 /// <param name="mayBeServer">Whether the host with an address may act as a member now.</param>
 /// <param name="nameOf">The name in the certificate of a host; null: certificates have none.</param>
 internal sealed class NamedPeers(INetwork network, Func<string, bool> mayBeServer, Func<string, string>? nameOf = null)
@@ -43,9 +43,9 @@ internal sealed class NamedPeers(INetwork network, Func<string, bool> mayBeServe
     {
         public string RemoteAddress => connection.RemoteAddress;
 
-        public bool MayBeServer => field = field || mayBeServer(RemoteAddress);
+        public bool MayBeServer => field = field || (connection.MayBeServer && mayBeServer(RemoteAddress));
 
-        public string? PeerName => name;
+        public string? PeerName => name ?? connection.PeerName;
 
         public int UnsentBytes => connection.UnsentBytes;
 

@@ -36,8 +36,7 @@ internal sealed class ShrinkCheck(SimWorld world, SimCluster cluster, SeedConfig
 
     public void Run()
     {
-        var configure = cluster.Configure;
-        cluster.Configure = options => WithRareSnapshots(configure(options));
+        cluster.Configure(WithRareSnapshots);
         foreach (var member in Members)
             Restart(member.Host);
         var before = Members.ToDictionary(member => member, BytesOn);

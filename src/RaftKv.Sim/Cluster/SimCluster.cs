@@ -29,6 +29,7 @@ internal sealed class SimCluster
     private readonly Dictionary<ulong, KnownCluster> _clusters = [];
     private readonly List<Machine> _machines = [];
     private readonly List<SimNode> _hosts = [];
+    private readonly List<Func<KvServerOptions, KvServerOptions>> _changesOfOptions = [];
     private TurnLengths? _turnLengths;
 
     /// <summary>Adds the machines. Unless an operator founds the cluster, they do so when their hosts start.</summary>
@@ -77,9 +78,6 @@ internal sealed class SimCluster
     /// <summary>Occurs on a host's loop when it reads a value or a block of history from its disk.</summary>
     public event Action<Machine>? ValueRead;
 
-    /// <summary>Changes the options of each server that starts.</summary>
-    public Func<KvServerOptions, KvServerOptions> Configure { get; set; } = options => options;
-
     /// <summary>The cluster that the clients use.</summary>
     public KnownCluster Current { get; set; }
 
@@ -127,6 +125,9 @@ internal sealed class SimCluster
     /// <summary>The size of the snapshots on the machine that has the most.</summary>
     public long SnapshotBytes => _machines.Max(machine => machine.Disk.Volume.Files.Values
         .Where(file => file.Name.Contains("snapshot-", StringComparison.Ordinal)).Sum(file => file.Length));
+
+    /// <summary>Changes the options of each server that starts from now on, after all earlier changes.</summary>
+    public void Configure(Func<KvServerOptions, KvServerOptions> change) => _changesOfOptions.Add(change);
 
     /// <summary>Creates the checks for a cluster. It gets the clients when it becomes <see cref="Current"/>.</summary>
     public KnownCluster NewCluster(string name, int shards)
@@ -180,6 +181,9 @@ internal sealed class SimCluster
     /// <summary>The running servers of one of the <see cref="Groups"/>.</summary>
     public IEnumerable<KvServer> ServersOf(KnownGroup group) => Enumerable.Range(0, _machines.Count)
         .SelectMany(ServersOn).Where(server => server.Group == group.Id && !server.Replica.IsStopped);
+
+    /// <summary>The machine of a running server.</summary>
+    public Machine MachineOf(KvServer server) => _machines.First(machine => machine.Server?.Node == server.Node);
 
     /// <summary>Returns a machine whose server believes it leads, or null. There may be several.</summary>
     public Machine? Leader(IDecisions choose)
@@ -309,7 +313,8 @@ internal sealed class SimCluster
             options = new OwnOptions(_configuration, _world.Decisions.Stream(start)).Draw(options);
         }
 
-        options = Configure(options with { Versions = ProtocolVersions.Supported with { Newest = machine.Protocol } });
+        options = options with { Versions = ProtocolVersions.Supported with { Newest = machine.Protocol } };
+        options = _changesOfOptions.Aggregate(options, (old, change) => change(old));
         return _configuration.FloodEvery > TimeSpan.Zero ? ServerOptions.WithSmallPort(options) : options;
     }
 

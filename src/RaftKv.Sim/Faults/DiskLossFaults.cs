@@ -51,7 +51,7 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
 
     private void Damage(Machine victim)
     {
-        victim.Refused = refusal => RequireRemoval(victim, refusal);
+        victim.Refused += refusal => RequireRemoval(victim, refusal);
         if (!configuration.MisplacesWrites || !TryMisplaceWrite(victim))
             DamageLog(World, cluster, victim, Choose);
     }
@@ -96,19 +96,21 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
             if (!victim.FirstStart.IsAllowed)
                 throw new InvariantViolationException("an empty disk is refused", $"{victim.Host} starts without data");
         };
-        victim.Refused = refusal =>
-        {
-            if (refusal is not MissingStorageException)
-                throw refusal;
-            // The refusal is correct. Now start the server as if it were new, as a careless operator would.
-            victim.Refused = null;
-            victim.FirstStart = FirstStart.Joins;
-            victim.Exit(refusal.Message, configuration.ClusterFaults.LosesLeaderWithDisk ? TimeSpan.Zero : null);
-        };
+        victim.Refused += StartAsNew;
         if (configuration.ClusterFaults.LosesLeaderWithDisk)
             victim.Serving += (_, _) => Later(TimeSpan.Zero, RestartLeader);
         victim.Host.Start();
         Replace(victim.Member.Id, cluster.AddServer());
+
+        void StartAsNew(IOException refusal)
+        {
+            if (refusal is not MissingStorageException)
+                throw refusal;
+            // The refusal is correct. Now start the server as if it were new, as a careless operator would.
+            victim.Refused -= StartAsNew;
+            victim.FirstStart = FirstStart.Joins;
+            victim.Exit(refusal.Message, configuration.ClusterFaults.LosesLeaderWithDisk ? TimeSpan.Zero : null);
+        }
     }
 
     /// <summary>Causes an election, in which the server without data gets asked for its vote.</summary>

@@ -57,8 +57,8 @@ internal sealed class LateApplyFaults(SimWorld world, SimCluster cluster, SeedCo
             return;
         var length = Choose.Between("length", configuration.ElectionTimeout / 10, configuration.ElectionTimeout * 3);
         var delay = new TaskCompletionSource();
-        replica.Snapshots.Delay = () => IsStopped ? Task.CompletedTask : delay.Task;
-        replica.Applier.MayApply = _ => IsStopped || delay.Task.IsCompleted;
+        replica.HoldRestores(() => IsStopped ? Task.CompletedTask : delay.Task);
+        replica.HoldEntries(() => IsStopped || delay.Task.IsCompleted);
         EvenLater(length, delay.SetResult);
         EvenLater(length, ((IReplicaLoop)replica).ScheduleTurn);
         World.Scheduler.Record(null, TraceKind.Fault, cluster.Hosts[host].Index, length.Ticks,

@@ -158,7 +158,7 @@ internal sealed class MinorityFaults(
         var end = World.Now + length;
         foreach (var replica in KnownCluster.ServersOf(victim).Select(server => server.Replica))
         {
-            replica.Applier.MayApply = _ => World.Now >= end;
+            replica.HoldEntries(() => World.Now >= end);
             EvenLater(length, ((IReplicaLoop)replica).ScheduleTurn);
         }
     }

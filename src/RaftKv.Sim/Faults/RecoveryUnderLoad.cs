@@ -9,7 +9,8 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Keeps the log of a repaired cluster growing until each member has caught up and served a read. In an idle cluster,
-/// even a follower that needs snapshot after snapshot would catch up.
+/// even a follower that needs snapshot after snapshot would catch up. The load then goes on until each group has done
+/// its <see cref="RoutineDuties"/>.
 /// </summary>
 internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
 {
@@ -39,8 +40,33 @@ internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, Seed
     /// <param name="patience">The time in which an idle cluster must converge.</param>
     public void Run(TimeSpan timeOfEntry, TimeSpan patience)
     {
-        var pause = (configuration.ElectionTimeout / 8) + (timeOfEntry * Headroom);
         var limit = patience * Headroom / (Headroom - 1);
+        var duties = cluster.Groups.Select(group => new RoutineDuties(cluster, group)).ToList();
+        RequireCatchUp((configuration.ElectionTimeout / 8) + (timeOfEntry * Headroom), limit);
+        // A shorter pause saves heartbeats, and no member lags any more.
+        var pause = (configuration.ElectionTimeout / 32) + (timeOfEntry * Headroom);
+        RequireDuties(duties, pause, limit + (pause * RoutineDuties.MostEntries));
+    }
+
+    private void RequireDuties(List<RoutineDuties> open, TimeSpan pause, TimeSpan limit)
+    {
+        var end = world.Now + limit;
+        // A leader may keep its log for a member that it cannot serve.
+        while (world.Failure is null && !cluster.HasRefusedMember())
+        {
+            open.RemoveAll(duties => duties.FindOpen() is null);
+            if (open.Count == 0)
+                return;
+            if (world.Now >= end)
+                world.Fail(RoutineDuties.Property, $"after {Seconds.Duration(limit)} of load, {open[0].FindOpen()}");
+            foreach (var leader in open.Select(duties => duties.Leader).OfType<KvServer>())
+                Read(leader, ReadConsistency.Log);
+            world.RunFor(pause);
+        }
+    }
+
+    private void RequireCatchUp(TimeSpan pause, TimeSpan limit)
+    {
         var end = world.Now + limit;
         while (world.Failure is null && FindProblem() is { } problem)
         {
@@ -56,18 +82,18 @@ internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, Seed
         var committed = cluster.Checks.LastCommitted;
         // A read through the log adds an entry, and changes nothing that the clients' checks would have to know.
         foreach (var leader in cluster.Leaders)
-            Read(leader, ReadConsistency.Log);
+            Read(leader.Server!, ReadConsistency.Log);
         world.RunFor(pause);
         foreach (var machine in cluster.Machines)
         {
             if (machine.Server?.Replica.Applied >= committed && !_recovered.Contains(machine.Member.Id))
-                Read(machine, ReadConsistency.ReadIndex);
+                Read(machine.Server!, ReadConsistency.ReadIndex);
         }
     }
 
-    private void Read(Machine machine, ReadConsistency consistency)
+    private void Read(KvServer server, ReadConsistency consistency)
     {
-        var server = machine.Server!;
+        var machine = cluster.MachineOf(server);
         machine.Host.Post(async () =>
         {
             var reply = await server.ExecuteAsync(_get with { Consistency = consistency });

@@ -22,7 +22,7 @@ internal sealed class SlowLeaderFaults(SimWorld world, SimCluster cluster, SeedC
     {
         if (cluster.Leader(Choose) is not { Server.Replica: var replica } leader)
             return;
-        replica.Applier.MayApply = _ => IsStopped;
+        replica.HoldEntries(() => IsStopped);
         var length = configuration.Faults.Duration - World.Now;
         World.Scheduler.Record(
             null, TraceKind.Fault, leader.Host.Index, length.Ticks,

@@ -27,7 +27,7 @@ internal sealed class StartFaults(SimWorld world, SimCluster cluster, SeedConfig
         var generation = machine.Host.Generation;
         var operations = 0;
         var target = 0;
-        machine.Host.DiskFaults.Operated = () =>
+        machine.Host.DiskFaults.Operated += () =>
         {
             if (IsStopped || machine.Node is not null)
                 return;

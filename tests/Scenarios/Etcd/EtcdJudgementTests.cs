@@ -54,6 +54,20 @@ public sealed class EtcdJudgementTests
         Assert.Null(Judge());
     }
 
+    [Theory]
+    [InlineData(2, 40, null)]
+    [InlineData(3, 40, EtcdProperties.Members)]
+    [InlineData(2, 20, EtcdProperties.Members)]
+    public void A_hash_is_compacted_only_behind_an_earlier_compaction(long revision, int calledMs, string? broken)
+    {
+        Put(0, "a", revision: 2);
+        Put(10, "b", revision: 3);
+        Call(30, new CompactionRequest { Revision = 3 }, new CompactionResponse { Header = At(3) });
+        Call(calledMs, new HashKVRequest { Revision = revision }, null).Error = EtcdError.Compacted;
+
+        Assert.Equal(broken, Judge()?.Property);
+    }
+
     [Fact]
     public void A_wrong_field_is_named()
     {

@@ -126,7 +126,7 @@ public sealed class TightDiskScenarios
         lab.Ask(nodes, async clerk => await clerk.ReadSnapshotAsync(nodes[0].Address).FirstAsync());
         Put(lab, nodes, "first");
         TakeSnapshot(lab, nodes[0]);
-        Assert.Equal(2, nodes[0].Files.WholeSnapshotsOf(GroupId.First));
+        Assert.Equal(2, nodes[0].Files.WholeSnapshotsOf(GroupId.First).Count);
         Put(lab, nodes, "second");
         LeaveFree(nodes[0], 500);
 

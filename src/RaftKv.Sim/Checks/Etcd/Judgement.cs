@@ -36,7 +36,8 @@ internal sealed record Judgement(Finding? First, bool IsUndecided = false, Insta
         var fragmentBytes = configuration.Etcd!.Limits.MaxRequestBytes;
         var watches = calls.Where(call => call.Request is WatchRequest)
             .Select(call => new WatchCheck(call, keys, compactions, fragmentBytes, refusals.MayRefuse(call)).Run());
-        var first = calls.SelectMany(new MemberChecks(keys, calls).Check).Concat(watches.OfType<Finding>())
+        var members = new MemberChecks(keys, calls, compactions);
+        var first = calls.SelectMany(members.Check).Concat(watches.OfType<Finding>())
             .Concat(SnapshotCheck.Run(last, all, rules)).Concat(refusals.Check()).MinBy(finding => finding.Ticks);
         return new(first, Last: last);
     }

@@ -7,7 +7,8 @@ namespace RaftKv.Sim.Checks.Etcd;
 /// <summary>Checks the answers that the model does not give: about members, hashes, and observed elections.</summary>
 /// <param name="keys">The last state of the model, which knows all revisions.</param>
 /// <param name="calls">All calls.</param>
-internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
+/// <param name="compactions">The calls of Compact that may have succeeded.</param>
+internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls, IReadOnlyList<Exchange> compactions)
 {
     /// <summary>Peer URLs that a member must refuse. Simulated addresses have no port.</summary>
     public static string[] InvalidUrls => ["nonsense", "http://n1:2380"];
@@ -50,15 +51,21 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls)
     }
 
     /// <summary>The search and the check of watches judge the errors of the other calls.</summary>
-    private static bool MayFail(Exchange call, EtcdError error) => call.Request switch
+    private bool MayFail(Exchange call, EtcdError error) => call.Request switch
     {
         LeaseKeepAliveRequest => false,
         LeaderRequest => call.Path != MethodPaths.Observe,
-        HashKVRequest { Revision: > 0 } => error == EtcdError.Compacted || error == EtcdError.FutureRevision,
+        HashKVRequest { Revision: > 0 and var revision } => error == EtcdError.Compacted
+            ? MayBeCompacted(revision, call)
+            : error == EtcdError.FutureRevision && AnsweredWriteAfter(revision - 1, call) is null,
         MemberAddRequest or MemberRemoveRequest or MemberUpdateRequest or MemberPromoteRequest or MoveLeaderRequest =>
             error.Code != (int)GrpcStatus.Internal,
         var request => request is WatchRequest || StoreRules.Knows(request),
     };
+
+    /// <summary>A compaction keeps its own revision.</summary>
+    private bool MayBeCompacted(long revision, Exchange call) => compactions.Any(
+        each => each.CalledTicks <= call.EndedTicks && ((CompactionRequest)each.Request).Revision > revision);
 
     private string? Problem(Exchange call, object response, ResponseHeader header) => (call.Request, response) switch
     {

@@ -29,7 +29,7 @@ internal sealed class AutoStart
         _cluster = cluster;
         _founders = [.. cluster.Machines];
         foreach (var founder in _founders)
-            founder.Configure = options => WithPlan(cluster.Current.Observe(options), founder, _founders);
+            founder.Hooks.Options.Add(options => WithPlan(options, founder, _founders));
     }
 
     /// <summary>Call this after the faults. It leaves the cluster as it was.</summary>
@@ -61,7 +61,7 @@ internal sealed class AutoStart
         // A lone server whose options name only itself has nobody to ask.
         if (members.Length == 1)
             return;
-        newcomer.Configure = options => WithPlan(options, newcomer, members);
+        newcomer.Hooks.Options.Add(options => WithPlan(options, newcomer, members));
         newcomer.Serve();
         var raft = newcomer.Server!.Replica.Raft;
         Promise.Identity.Require(

@@ -36,8 +36,7 @@ internal sealed class ClassDashboard : RepeatingFaults
         _cluster = cluster;
         _timeout = electionTimeout * Patience;
         _host = world.AddNode(Name, _ => { });
-        var withClass = cluster.Configure;
-        cluster.Configure = options => withClass(options) with { Permissions = _permissions };
+        cluster.Configure(options => options with { Permissions = _permissions });
         foreach (var machine in cluster.Machines)
             Certify(machine);
         cluster.MachineAdded += Certify;
@@ -62,7 +61,7 @@ internal sealed class ClassDashboard : RepeatingFaults
     protected override void Strike() => Visit(_cluster.Addresses[Choose.Choose("server", _cluster.Addresses.Count)]);
 
     private static void Certify(Machine machine) =>
-        machine.Network = (network, _) => new NamedPeers(network, host => host != Name, host => host);
+        machine.Hooks.Networks.Add((network, _) => new NamedPeers(network, host => host != Name, host => host));
 
     private async Task VisitAsync(string server)
     {

@@ -51,7 +51,7 @@ internal sealed class ClassServers : RepeatingFaults
         var codes = tested.Older.Append(tested.Class);
         _releases = [.. codes.Select(code => new CheckedClass(code, checks, _heaps, Pauses))];
         _deployed = Math.Clamp(configuration.Class?.FirstRelease ?? 0, 0, _releases.Length - 1);
-        cluster.Configure = WithClass;
+        cluster.Configure(WithClass);
     }
 
     /// <inheritdoc cref="ClassSettings.RoomBytes"/>
@@ -168,7 +168,8 @@ internal sealed class ClassServers : RepeatingFaults
             await Task.Delay(duration, machine!.Host.Platform!.Time);
         else
             await Task.Yield();
-        await (machine?.WorkerDelay ?? Task.CompletedTask);
+        while (machine?.Hooks.WorkerDelays.Find(delay => !delay.IsCompleted) is { } open)
+            await open;
         if (machine?.Server is { } server && _configuration.Class is { } settings && (!IsStopped || _deploysAtEnd))
             await Pauses.RunAsync(job, server, settings.VersionWork);
         else

@@ -42,7 +42,7 @@ internal sealed class ClerkWorkload : IWorkload
         _watches = new WaitingRequests(_world);
         if (configuration.Operations is { } settings)
         {
-            cluster.Configure = options => settings.Configure(options, configuration);
+            cluster.Configure(options => settings.Configure(options, configuration));
             _tally = settings.HasTally ? new TallyService(_world, cluster, configuration.Nodes) : null;
             _users = settings.HasUsers ? UserSetup.Begin(_world, cluster, settings) : null;
             if (_users is not null && settings.UsersChangeEvery > TimeSpan.Zero)

@@ -119,7 +119,7 @@ internal sealed class StoreClient : RepeatingFaults
             Observer = calls,
             Sending = calls.Sending,
         };
-        var connection = new Connection(new Clerk(Platform, options), options, calls);
+        var connection = new Connection(NewClerk(Platform, options), options, calls);
         _connections.Insert(0, connection);
         return connection;
     }
@@ -198,7 +198,13 @@ internal sealed class StoreClient : RepeatingFaults
             options = options with { Endpoints = [BalancedNetwork.Address], Reads = ReadOptions.Default };
         }
 
-        _connections.Add(new Connection(new Clerk(platform, options), options, calls));
+        _connections.Add(new Connection(NewClerk(platform, options), options, calls));
+    }
+
+    private Clerk NewClerk(NodePlatform platform, ClerkOptions options)
+    {
+        var pace = new RetryPace(World, options, platform.Time, groups: 1 + _configuration.Shards);
+        return new Clerk(platform, options with { Observer = pace });
     }
 
     private ClerkOptions WithTimeout(ClerkOptions options) => _configuration.Workload.OperationTimeout > TimeSpan.Zero

@@ -28,7 +28,7 @@ internal static class UserSetup
             [.. Enumerable.Range(0, settings.Keys).Where(key => (bits >> key & 1) == 1).Select(RequestDraws.KeyOf)];
 
         void Certify(Machine machine) =>
-            machine.Network = (network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn);
+            machine.Hooks.Networks.Add((network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn));
 
         bool IsServer(string address) => cluster.Machines.Any(machine => machine.Address == address);
     }

@@ -32,7 +32,7 @@ internal sealed class EtcdWorkload : IWorkload
     public EtcdWorkload(ScenarioRun run, SimCluster cluster, SeedConfiguration configuration)
     {
         (_run, _world, _cluster) = (run, run.World, cluster);
-        cluster.Configure = configuration.Etcd!.Configure;
+        cluster.Configure(configuration.Etcd!.Configure);
         var spaceLog = new SpaceLog(run, configuration);
         _notes = new Notes(_world, new EtcdMembers(run, cluster, configuration), spaceLog, configuration);
         cluster.ServerStarted += (host, _, _, _) =>

@@ -27,13 +27,15 @@ internal sealed class KeyRequests(Operation operation)
     public (ByteString Key, ByteString End) Span()
     {
         var first = operation.Choose(_keys);
-        return operation.Choose(20) switch
+        return operation.Choose(22) switch
         {
             < 6 => (Key(first), Empty),
             < 11 => (Key(first), Key(first + 1 + operation.Choose(_keys - first))),
             < 16 => (CopyFromUtf8("k"), CopyFromUtf8("l")),
             16 => (Key(first), Key(operation.Choose(_keys))),
             17 => (Key(first), Zero),
+            18 => (Key(first), After(Key(first))),
+            19 => (After(Key(first)), After(Key(first + 1))),
             _ => (Zero, Zero),
         };
     }
@@ -103,13 +105,17 @@ internal sealed class KeyRequests(Operation operation)
     }
 
     /// <summary>Draws a compaction that leaves the changes after a revision, or that fails.</summary>
-    public CompactionRequest Compaction(long witnessed) => new()
+    public CompactionRequest Compaction(long witnessed)
     {
-        Revision = witnessed - operation.Pick(0, 0, 0, 1, 3, 10) is > 1 and var revision
-            ? revision
-            : operation.Pick(1_000_000, -1),
-        Physical = operation.OneIn(2),
-    };
+        var revision = operation.OneIn(10)
+            ? Math.Min(witnessed, operation.OldestRevision())
+            : witnessed - operation.Pick(0, 0, 0, 1, 3, 10);
+        return new()
+        {
+            Revision = revision > 1 ? revision : operation.Pick(1_000_000, -1),
+            Physical = operation.OneIn(2),
+        };
+    }
 
     /// <summary>Writes a block of keys in each transaction. The callers' first operations write all blocks.</summary>
     public async Task FillAsync(Incident incident)
@@ -142,6 +148,9 @@ internal sealed class KeyRequests(Operation operation)
 
         return transaction;
     }
+
+    /// <summary>The next possible key.</summary>
+    private static ByteString After(ByteString key) => CopyFrom([.. key.Span, 0]);
 
     private ByteString Key(int number) => number switch
     {

@@ -36,7 +36,7 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
     private async Task CompareHashesAsync()
     {
         var first = await operation.CallAsync(
-            new HashKVRequest { Revision = operation.OneIn(2) ? operation.Revision() : 0 });
+            new HashKVRequest { Revision = operation.Pick(0, operation.Revision(), operation.OldestRevision()) });
         if (first is { Request: HashKVRequest { Revision: var asked }, Response: HashKVResponse hash })
             await operation.CallAsync(new HashKVRequest { Revision = asked > 0 ? asked : hash.Header.Revision });
     }

@@ -37,6 +37,9 @@ internal sealed class Notes(SimWorld world, EtcdMembers members, SpaceLog space,
     /// <summary>The leases that were granted, or may have been, the latest last.</summary>
     public List<long> Leases { get; } = [];
 
+    /// <summary>The permissions that roles have got, the latest last.</summary>
+    public List<AuthRoleGrantPermissionRequest> Grants { get; } = [];
+
     /// <summary>The last password that somebody has tried to give each user, and the token for it.</summary>
     public Dictionary<string, Login> Logins { get; } = [];
 

@@ -43,8 +43,11 @@ internal sealed class Operation(EtcdClient client, Incident incident)
     /// <summary>A text that nobody else writes.</summary>
     public string NewText() => $"{incident.Lane}.{incident.Number}.{++_values}";
 
-    /// <summary>A revision near the present. Now and then it is far behind, or in the future.</summary>
-    public long Revision() => Math.Max(1, Notes.Revision + 2 - Choose(Pick(4, 10, 40)));
+    /// <summary>Mostly a revision near the present. Now and then it is far behind, or in the future.</summary>
+    public long Revision() => OneIn(5) ? OldestRevision() : Math.Max(1, Notes.Revision + 2 - Choose(Pick(4, 10, 40)));
+
+    /// <summary>The revision of the last compaction, or one of its neighbours.</summary>
+    public long OldestRevision() => Math.Max(1, Notes.Space.Compacted + Pick(-1, 0, 0, 1));
 
     /// <summary>The lease for a put: none, a recent one, or one that does not exist.</summary>
     public long Lease() => OneIn(3) ? OneIn(20) ? Pick(OwnLeaseId, -1) : Recent(Notes.Leases, 4) : 0;

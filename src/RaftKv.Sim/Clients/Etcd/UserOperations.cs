@@ -46,6 +46,12 @@ internal sealed class UserOperations(Operation operation)
             return;
         }
 
+        if (operation.OneIn(5) && operation.Recent(operation.Notes.Grants, 4) is { } grant)
+        {
+            await ChangeGrantAsync(grant.Name, grant.Perm);
+            return;
+        }
+
         var (user, role) = (operation.Pick<string>(Names), operation.Pick("r1", "r1", "r2", Root, Root));
         var permission = Permission();
         var request = operation.Weighted<Func<IMessage>>(
@@ -110,6 +116,31 @@ internal sealed class UserOperations(Operation operation)
         await end;
     }
 
+    /// <summary>Changes or revokes a permission that a role has got, often beside one that shares a bound.</summary>
+    private async Task ChangeGrantAsync(string role, Permission held)
+    {
+        if (operation.OneIn(2))
+        {
+            var neighbour = operation.OneIn(3)
+                ? new Permission(Permission()) { RangeEnd = held.RangeEnd }
+                : new Permission(Permission()) { Key = held.Key };
+            await GrantAsync(neighbour);
+            held = operation.Pick(held, neighbour);
+        }
+
+        var revocation = new AuthRoleRevokePermissionRequest { Role = role, Key = held.Key, RangeEnd = held.RangeEnd };
+        if (operation.OneIn(4))
+            await operation.CallAsync(revocation, Login.Root);
+        else
+            await GrantAsync(new Permission(held) { PermType = Permission().PermType });
+
+        async Task GrantAsync(Permission permission)
+        {
+            var request = new AuthRoleGrantPermissionRequest { Name = role, Perm = permission };
+            Note(await operation.CallAsync(request, Login.Root));
+        }
+    }
+
     private AuthUserAddRequest Add(string name) => name == "zoë" && operation.OneIn(3)
         ? new() { Name = name, Options = new UserAddOptions { NoPassword = true } }
         : new() { Name = name, Password = operation.NewText() };
@@ -140,9 +171,11 @@ internal sealed class UserOperations(Operation operation)
         }
     }
 
-    /// <summary>Tells the other clients a password that has been set, or may have been.</summary>
+    /// <summary>Tells the other clients a new permission, or a password that may have been set.</summary>
     private Exchange Note(Exchange call)
     {
+        if (call is { Request: AuthRoleGrantPermissionRequest grant, Response: not null })
+            operation.Notes.Grants.Add(grant);
         var login = call.Request switch
         {
             AuthUserAddRequest add => new Login(add.Name, add.Password),

@@ -108,7 +108,7 @@ internal sealed class ServerBeliefs
 
         // Each other machine and a client may read one. Two more are in force and new, and two are being deleted.
         var most = _cluster.Machines.Count + 4;
-        var whole = files.WholeSnapshotsOf(stored);
+        var whole = files.WholeSnapshotsOf(stored).Count;
         if (whole > most)
             throw Broken(Leftovers.Bounds, $"has {whole} whole snapshots, but at most {most} can be in use");
     }

@@ -36,9 +36,9 @@ internal sealed class SupervisedMember(
 
     public void Install()
     {
-        _machine.Configure = Configure;
-        _machine.Network = Connect;
-        _machine.Refused = Restart;
+        _machine.Hooks.Options.Add(Configure);
+        _machine.Hooks.Networks.Add(Connect);
+        _machine.Refused += Restart;
     }
 
     private static MemberProfile ProfileOf(Machine machine) => new(machine.Address, UsesTls: false);
@@ -49,25 +49,24 @@ internal sealed class SupervisedMember(
         _hasLeft = false;
         _beganEmpty = !NewStorage.HasData(_machine.Files.Names);
         _wasRecorded = HasRunIn(cluster.Current.Groups[0].Members);
-        var observed = cluster.Current.Observe(options);
         var firstStart = _machine.Directory == Subdirectory.Root ? _firstStart : FirstStart.Joins;
         var server = options.Server with { Replica = options.Server.Replica with { FirstStart = firstStart } };
         // Clients give up if every server refuses them, so one founder keeps the name.
         var isNameKept = all.Take(configuration.Nodes).Any(founder => !founder.HasForgotten);
         if (_settings.LosesClusterName && directories.HasForgotten && isNameKept)
             server = server with { ClusterId = "default" };
-        return observed with
+        return options with
         {
             Server = server,
             Members = [.. Named.Select(member => member.Machine.Member)],
             Plan = Plan(),
-            Observer = (group, store) => new GatedObserver(observed.Observer!(group, store), Observe),
+            Observer = (group, store) => new GatedObserver(options.Observer!(group, store), Observe),
             Started = started =>
             {
                 _server = started;
                 CheckDecision(started.Replica.Raft, server);
                 if (Observe())
-                    observed.Started!(started);
+                    options.Started!(started);
             },
         };
     }

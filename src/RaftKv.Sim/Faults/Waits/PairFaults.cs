@@ -144,14 +144,14 @@ internal sealed class PairFaults : InterruptingFaults
         if (target.Wait == WaitKind.SnapshotRestore)
         {
             var delay = new TaskCompletionSource();
-            target.Server.Replica.Snapshots.Delay = () => delay.Task;
+            target.Server.Replica.HoldRestores(() => delay.Task);
             return delay.SetResult;
         }
 
         if (target.Wait == WaitKind.ClassWorker)
         {
             var delay = new TaskCompletionSource();
-            target.Machine.WorkerDelay = delay.Task;
+            target.Machine.Hooks.WorkerDelays.Add(delay.Task);
             return delay.SetResult;
         }
 

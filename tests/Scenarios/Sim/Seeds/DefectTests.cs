@@ -53,11 +53,11 @@ public sealed class DefectTests
     [Fact]
     public void Servers_that_send_far_more_than_their_heartbeats_are_found_at_rest()
     {
-        var violation = RunWith((_, cluster) => cluster.Configure = options =>
+        var violation = RunWith((_, cluster) => cluster.Configure(options =>
         {
             var raft = options.Replica.Raft with { HeartbeatInterval = options.Replica.Raft.HeartbeatInterval / 20 };
             return options with { Replica = options.Replica with { Raft = raft } };
-        });
+        }));
 
         Assert.StartsWith("an idle cluster is quiet", violation, StringComparison.Ordinal);
     }
@@ -70,7 +70,7 @@ public sealed class DefectTests
         var settings = Calm() with { ChecksShrinking = true, Sizes = new() { ShrunkBytes = 500 } };
         var sizes = reclaims ? settings.Sizes : new() { ShrunkBytes = int.MaxValue };
         var scenario = new ClusterScenario(watch: (_, cluster) =>
-            cluster.Configure = options => options with { KeyValue = options.KeyValue with { Sizes = sizes } });
+            cluster.Configure(options => options with { KeyValue = options.KeyValue with { Sizes = sizes } }));
 
         var result = new Schedule(scenario, 1, settings).Run();
 

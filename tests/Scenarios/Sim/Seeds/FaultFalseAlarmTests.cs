@@ -123,7 +123,7 @@ public sealed class FaultFalseAlarmTests
         var links = cluster.Hosts.SkipLast(1).Select(other => run.World.Network.Link(other.Index, slow.Index)).ToList();
         links.ForEach(link => link.ExtraLatency = _timeout / 50);
         // Each value then makes a snapshot due, so the slow follower needs one.
-        cluster.Configure = options => options with { Replica = options.Replica with { SnapshotEveryBytes = 10_000 } };
+        cluster.Configure(options => options with { Replica = options.Replica with { SnapshotEveryBytes = 10_000 } });
         var hasSentSnapshot = false;
         run.World.Scheduler.CallbackEnded += _ =>
         {

@@ -64,12 +64,12 @@ public sealed class OwnOptionsTests
         Assert.Equal(_reasons.Keys.Order(), all.Except(drawn).Order());
     }
 
-    private static IEnumerable<(string Name, object? Value)> ValuesOf(object options, string prefix = "") =>
+    internal static IEnumerable<(string Name, object? Value)> ValuesOf(object options, string prefix = "") =>
         from property in options.GetType().GetProperties(BindingFlags.Public | BindingFlags.Instance)
         where property.CanWrite
         let name = prefix + property.Name
         let value = property.GetValue(options)
         let isGroup = value is KvLimits || property.PropertyType.Name.EndsWith("Options", StringComparison.Ordinal)
-        from option in isGroup ? ValuesOf(value, $"{name}.") : [(name, value)]
+        from option in isGroup && value is not null ? ValuesOf(value, $"{name}.") : [(name, value)]
         select option;
 }
