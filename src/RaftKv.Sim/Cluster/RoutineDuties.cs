@@ -58,8 +58,9 @@ internal sealed class RoutineDuties(SimCluster cluster, KnownGroup group)
         if (store.NextLeaseDueMs < store.TimeMs)
             return $"a lease of {group.Id} is overdue by {store.TimeMs - store.NextLeaseDueMs} ms";
         var mostBytes = cluster.MachineOf(leader).Node!.Options.KeyValue.MaxHistoryBytes;
-        // No compaction removes the changes of the last revision.
-        return mostBytes > 0 && store.HistoryBytes > mostBytes && store.OldestRevision < store.Revision
+        var isTooLong = mostBytes > 0 && store.HistoryBytes > mostBytes;
+        // A revision stays or goes as a whole, so the oldest one may reach beyond the limit.
+        return isTooLong && store.History.RevisionWithin(mostBytes) > store.OldestRevision
             ? $"{group.Id} has {store.HistoryBytes} bytes of history, but MaxHistoryBytes is {mostBytes}"
             : null;
     }
