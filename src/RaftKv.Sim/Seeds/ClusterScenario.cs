@@ -29,9 +29,11 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     internal override Vocabulary Vocabulary { get; } = new ClusterVocabulary();
 
-    internal override IReadOnlyList<string> Focuses => tested is null
-        ? ["consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories"]
-        : [];
+    internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
+    [
+        "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
+        "crossed",
+    ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
         ClusterSimplifications.All;
@@ -47,11 +49,12 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         _ => "consensus",
     };
 
-    /// <summary>Seeds of each other focus may have the check for leaks, or a class.</summary>
+    /// <summary>Seeds of each other focus may have the check for leaks, a class, or crossed draws.</summary>
     internal override bool HasFocus(ScenarioSettings settings, string focus) => focus switch
     {
         "parts" => ((SeedConfiguration)settings).ChecksLeaks,
         "class" => ((SeedConfiguration)settings).HostsClass == true,
+        "crossed" => ((SeedConfiguration)settings).IsCrossed,
         _ => base.HasFocus(settings, focus),
     };
 

@@ -64,7 +64,7 @@ internal sealed record DirectorySettings
             StaleReadPercent = [0],
             ReadProbeEvery = [0, 1],
             SnapshotEveryEntries = [10, 40, 1_000_000, 1_000_000],
-            Limits = new() { SessionSeconds = [600] },
+            Limits = new() { SessionSeconds = [600, 600, 600, 3] },
         };
     }
 

@@ -147,6 +147,22 @@ internal sealed record EtcdSettings
         return WithClients(seed, etcd with { Limits = limits, Space = null, StallTime = default });
     }
 
+    /// <summary>Like <see cref="Choices"/>, with few calls, for a long seed of another kind.</summary>
+    public static SeedChoices ChoicesForLongRun(SeedChoices seed, IDecisions choose)
+    {
+        var mix = EtcdMix.Draw(choose) with { Members = 0 };
+        var etcd = Draw(choose, seed, mix, seed.Keys.Max(), hasShortValues: false);
+        return WithClients(seed, etcd with { HasFinalChecks = false }) with
+        {
+            Clerks = [2],
+            Callers = [2],
+            ThinkTime = [seed.Duration.Max() / 40],
+            Limits = new(),
+            SnapshotRate = [0],
+            ChunkBytes = etcd.Space is null ? seed.ChunkBytes : [8192],
+        };
+    }
+
     /// <summary>The model has one set of limits, and no compaction by size.</summary>
     private static SeedChoices WithClients(SeedChoices seed, EtcdSettings etcd) => seed with
     {

@@ -120,7 +120,7 @@ internal sealed record OperatorSettings
     }
 
     /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>
-    private static OperationSettings DrawOperations(TimeSpan electionTimeout, IDecisions choose) => new()
+    public static OperationSettings DrawOperations(TimeSpan electionTimeout, IDecisions choose) => new()
     {
         Keys = 13,
         Interval = electionTimeout * 2 / 3,

@@ -14,6 +14,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public SeedKind? Kind { get; init; }
 
+    /// <summary>Whether the seed has faults or clients that its kind lacks; see <see cref="Crossings"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCrossed { get; init; }
+
     /// <summary>False in the schedules of releases up to 0.7.0, which use <see cref="World.Lanes.Former"/>.</summary>
     public bool HasOwnLanes { get; init; }
 

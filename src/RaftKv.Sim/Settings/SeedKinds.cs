@@ -13,6 +13,9 @@ internal static class SeedKinds
     /// <summary>One in this many seeds of the plain kinds hosts the sweep's own class.</summary>
     private const int SeedsPerClass = 4;
 
+    /// <summary>One in this many seeds is offered the faults of all other kinds.</summary>
+    private const int SeedsPerCrossing = 10;
+
     /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
     private static readonly (int Weight, SeedKind Kind)[] _plain =
     [
@@ -31,16 +34,13 @@ internal static class SeedKinds
     public static SeedConfiguration Draw(IDecisions choose)
     {
         var kind = Weighted(choose, "kind", _all);
-        if (kind == SeedKind.Availability)
-            return AvailabilitySettings.Draw(choose);
-        var choices = ChoicesOf(kind, choose);
-        if (kind == SeedKind.Bottleneck)
-            return (choices with { Kind = kind }).Draw(choose);
-        var hostsClass = kind >= SeedKind.General ? choose.Choose("class", SeedsPerClass) == 0 : choices.HostsClass;
-        if (hostsClass && choices.Faults.AimsAtPairs.Contains(true))
-            choices = choices with { Faults = choices.Faults with { AimsAtPairs = FaultChoices.MostSeeds } };
-        var seed = (choices with { Kind = kind, HostsClass = hostsClass, TestsServers = true }).Draw(choose);
-        return DrawShortages(DrawRestarts(seed, choose), choose);
+        var seed = kind switch
+        {
+            SeedKind.Availability => AvailabilitySettings.Draw(choose),
+            SeedKind.Bottleneck => (ChoicesOf(kind, choose) with { Kind = kind }).Draw(choose),
+            _ => DrawShortages(DrawRestarts(DrawWithClients(kind, choose), choose), choose),
+        };
+        return choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>
@@ -73,36 +73,39 @@ internal static class SeedKinds
         _ => SeedChoices.General(choose),
     };
 
+    private static SeedConfiguration DrawWithClients(SeedKind kind, IDecisions choose)
+    {
+        var choices = ChoicesOf(kind, choose);
+        var isCrossed = kind is SeedKind.Directories or SeedKind.Hours && choose.Choose("other clients", 4) == 0;
+        if (isCrossed)
+            choices = Crossings.WithOtherClients(choices, choose);
+        else if (kind >= SeedKind.General)
+            choices = choices with { HostsClass = choose.Choose("class", SeedsPerClass) == 0 };
+        if (choices.HostsClass && choices.Faults.AimsAtPairs.Contains(true))
+            choices = choices with { Faults = choices.Faults with { AimsAtPairs = FaultChoices.MostSeeds } };
+        var seed = (choices with { Kind = kind, TestsServers = true }).Draw(choose);
+        return seed with { IsCrossed = isCrossed };
+    }
+
     /// <summary>Draws what a server meets when it comes back.</summary>
     private static SeedConfiguration DrawRestarts(SeedConfiguration seed, IDecisions choose)
     {
         var aimsAtLeases = seed.Kind is SeedKind.ReadLeases or SeedKind.Refusals;
-        var mayFailStarts = seed is { Operator: null, ClusterFaults.RepairsBareMajority: false }
-            && seed.Faults is not { CrashEvery.Ticks: 0, DiskErrorEvery.Ticks: 0 };
-        return seed with
-        {
-            VariesOptions = choose.Choose("own options", aimsAtLeases ? 2 : 4) == 0,
-            FailsStarts = mayFailStarts && Often(choose, "errors in starts"),
-            RecoversUnderLoad = seed.Operator is null && Often(choose, "recovery under load"),
-        };
+        if (choose.Choose("own options", aimsAtLeases ? 2 : 4) == 0)
+            seed = seed.Offer(FaultTraits.OwnOptions);
+        if (Often(choose, "errors in starts"))
+            seed = seed.Offer(FaultTraits.StartErrors);
+        return Often(choose, "recovery under load") ? seed.Offer(FeatureTraits.LoadedRecovery) : seed;
     }
 
     /// <summary>Draws what lets a server reach its bounds: those of queues, of its port, and of a new disk.</summary>
     private static SeedConfiguration DrawShortages(SeedConfiguration seed, IDecisions choose)
     {
-        var hasSmallBounds = choose.Choose("small bounds", 3) == 0;
-        // The other kinds need calm servers, or must know each server that calls.
-        var mayFlood = seed.Kind is SeedKind.General or SeedKind.Members or SeedKind.Operations or SeedKind.Etcd
-            && seed.Operations is not { IsFaultFree: true };
-        var hasFloods = mayFlood && choose.Choose("floods", 8) == 0;
-        // An operator waits for a learner before the faults end.
-        var mayFillLearners = seed is { Operator: null, Directories: null };
-        return seed with
-        {
-            Sizes = hasSmallBounds ? SmallSizes.DrawBounds(seed.Sizes, choose) : seed.Sizes,
-            FloodEvery = hasFloods ? seed.Faults.Duration / 4 : default,
-            SpareBytesOfNewDisks = mayFillLearners ? choose.One(OneIn(4, 50, 500), "new disks") : 0,
-        };
+        if (choose.Choose("small bounds", 3) == 0)
+            seed = seed with { Sizes = SmallSizes.DrawBounds(seed.Sizes, choose) };
+        if (choose.Choose("floods", 12) == 0)
+            seed = seed.Offer(FaultTraits.Floods);
+        return seed.Offer(seed with { SpareBytesOfNewDisks = choose.One(OneIn(4, 50, 500), "new disks") });
     }
 
     /// <summary>

@@ -12,7 +12,7 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
 
     /// <summary>Whether every list of the members stays true, so that a wrong change must be refused.</summary>
     private bool AreMembersFixed => !operation.Notes.Settings.ChangesMembers
-        && operation.Notes.Configuration.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
+        && operation.Notes.Configuration.HasFixedMembers();
 
     public Task RunAsync() => operation.Choose(16) switch
     {

@@ -2,7 +2,6 @@ using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Seeds;
@@ -10,48 +9,16 @@ namespace RaftKv.Scenarios.Seeds;
 /// <summary>The settings that the seeds of a sweep draw. No seed runs here.</summary>
 public sealed class DrawingTests
 {
-    private static readonly Dictionary<string, Func<SeedConfiguration, bool>> _features = new()
-    {
-        ["etcd"] = seed => seed.Etcd is not null,
-        ["every operation"] = seed => seed.Operations is not null,
-        ["class"] = seed => seed.HostsClass is true,
-        ["operator"] = seed => seed.Operator is not null,
-        ["shards"] = seed => seed.Shards > 0,
-        ["side groups"] = seed => seed.SideGroups > 0,
-        ["Clerk users"] = seed => seed.Operations is { HasUsers: true },
-        ["etcd users"] = seed => seed.Etcd is { Mix.Users: > 0 },
-        ["members"] = seed => seed is { ClusterFaults.MembershipEvery.Ticks: > 0 }
-            or { Etcd.ChangesMembers: true } or { Operations.ChangesMembers: true },
-        ["lost disk"] = seed => seed.ClusterFaults.DiskLossAfter.Ticks > 0,
-        ["upgrades"] = seed =>
-            seed.ClusterFaults.UpgradesFrom > 0 || seed.Operator?.FirstProtocol < ProtocolVersions.Supported.Newest,
-        ["two voters"] = seed => seed.Nodes == 2,
-        ["read leases"] = seed => seed.Raft.LeaseReads,
-        ["values on disk"] = seed => seed.Storage.ValuesOnDisk != 0,
-        ["frequent snapshots"] = seed => seed.Storage.SnapshotEveryEntries <= 10,
-        ["snapshot rate"] = seed => seed.Raft.SnapshotBytesPerSecond > 0,
-        ["short sessions"] = seed => seed.Storage.Limits.SessionTimeout.TotalSeconds <= 3,
-        ["full store"] = seed =>
-            seed is { Storage.Limits.MaxStoreBytes: > 0 } or { Etcd.Space.QuotaBytes: > 0 } or { Class.RoomBytes: > 0 },
-        ["full heap"] = seed => seed.ClusterFaults.FullHeapEvery.Ticks > 0,
-        ["hanging disks"] = seed => seed.Faults.DiskHangEvery.Ticks > 0,
-        ["late applying"] = seed => seed.ClusterFaults.LateApplyEvery.Ticks > 0,
-        ["far server"] = seed => seed.ClusterFaults.FarLatency.Ticks > 0,
-        ["rivals"] = seed => seed.ClusterFaults.RivalPercent > 0,
-        ["lasting partition"] = seed => seed.ClusterFaults.LosesLinksForGood,
-    };
+    /// <summary>Settings that only shape another fault, or belong to one kind's script or to old schedules.</summary>
+    private static readonly string[] _details =
+    [
+        "AbsenceEvery", "BackupEvery", "ChangesAnyMember", "EchoesSnapshots", "LateSnapshotEvery",
+        "LosesLeaderWithDisk", "OnlyDisksHang", "ProbesNewLeaders", "SlowLeaderAfter", "StretchesEveryLease",
+        "TurnsTakeTime",
+    ];
 
-    /// <summary>Features that never meet. Checks/README.md of the simulator gives the reasons.</summary>
-    private static readonly Dictionary<string, string[]> _apart = new()
-    {
-        ["etcd"] = ["every operation", "class", "shards", "side groups", "Clerk users"],
-        ["etcd users"] = ["every operation", "class", "shards", "side groups", "Clerk users"],
-        ["class"] = ["every operation", "shards", "side groups", "Clerk users"],
-        ["shards"] = ["side groups", "Clerk users", "members", "lost disk", "lasting partition"],
-        ["side groups"] = ["Clerk users", "lost disk", "lasting partition"],
-        ["operator"] = ["side groups", "members", "lost disk", "rivals", "lasting partition"],
-        ["two voters"] = ["lost disk", "lasting partition"],
-    };
+    private static readonly SeedConfiguration[] _sweep =
+        [.. Enumerable.Sequence(1UL, 10_000UL, 1UL).Select(seed => Schedule.Of(seed).Configuration)];
 
     [Fact]
     public void A_seed_draws_its_kind_first_and_each_setting_once()
@@ -70,21 +37,51 @@ public sealed class DrawingTests
     }
 
     [Fact]
-    public void Any_two_features_meet()
+    public void Two_traits_meet_unless_the_table_says_why_not()
     {
-        var seeds = Enumerable.Range(1, 5000).Select(seed => Schedule.Of((ulong)seed).Configuration).ToArray();
+        // A sweep would need millions of seeds to cross each rare feature with each fault.
+        var choose = new Decisions(1).Stream(Concern.Configuration);
+        var crossed = _sweep.Concat(_sweep).Select(seed => Crossings.AddFaults(seed, choose));
+        SeedConfiguration[] seeds = [.. _sweep, .. crossed];
+        var seedsWith = Exclusions.Traits.ToDictionary(trait => trait, trait => Array.FindAll(seeds, trait.IsIn));
 
-        var strangers =
-            from one in _features
-            from other in _features
-            where !AreApart(one.Key, other.Key) && !AreApart(other.Key, one.Key)
-            where seeds.Count(seed => one.Value(seed) && other.Value(seed)) < 3
-            select $"{one.Key} and {other.Key}";
+        var wrong =
+            from one in Exclusions.Traits
+            from other in Exclusions.Traits.TakeWhile(each => each != one)
+            let reason = ReasonFor(one, other) ?? ReasonFor(other, one)
+            where Array.Exists(seedsWith[one], other.IsIn) != reason is null
+            select $"{one.Name} and {other.Name} {(reason is null ? "never meet" : $"meet, although {reason}")}";
 
-        Assert.Empty(strangers);
+        var report = string.Join('\n', wrong);
+        Assert.True(report.Length == 0, report);
     }
 
-    private static bool AreApart(string one, string other) => _apart.GetValueOrDefault(one, []).Contains(other);
+    [Fact]
+    public void The_default_sweep_has_each_trait_in_some_seeds_and_crosses_a_tenth()
+    {
+        var seeds = _sweep[..1000];
+
+        Assert.All(Exclusions.Traits, trait => Assert.InRange(Array.FindAll(seeds, trait.IsIn).Length, 1, 900));
+        Assert.InRange(seeds.Count(seed => seed.IsCrossed), 70, 140);
+    }
+
+    [Fact]
+    public void Each_fault_of_a_cluster_has_a_trait()
+    {
+        var calm = Schedule.Of(1, Benchmarks.Plain).Configuration with { ClusterFaults = new() };
+
+        var withoutTrait = typeof(ClusterFaultSettings).GetProperties().Where(setting =>
+        {
+            var faulty = calm with { ClusterFaults = new() };
+            setting.SetValue(faulty.ClusterFaults, _sweep.Max(seed => setting.GetValue(seed.ClusterFaults)));
+            return Exclusions.Traits.All(trait => trait.IsIn(faulty) == trait.IsIn(calm));
+        });
+
+        Assert.Equal(_details.Order(), withoutTrait.Select(setting => setting.Name).Order());
+    }
+
+    private static string? ReasonFor(Trait one, Trait other) =>
+        Array.Find(Exclusions.Table, row => row.These.Contains(one) && row.Those.Contains(other))?.Reason;
 
     private sealed record Recording(IDecisions Inner) : IDecisions
     {

@@ -67,7 +67,7 @@ public sealed class OptionPromiseTests
         ["KeyValue.CompareStatesEvery"] = "The_leader_raises_CORRUPT_for_the_member_with_another_state",
         ["KeyValue.ValueMemory"] = "A_store_can_be_larger_than_its_memory",
         ["KeyValue.Limits.SessionTimeout"] = "A_session_expires_when_it_is_idle_for_its_time_out",
-        ["KeyValue.Limits.MaxPendingPerSession"] = "PENDINGTEST",
+        ["KeyValue.Limits.MaxPendingPerSession"] = "A_command_beyond_a_limit_is_rejected_before_it_is_proposed",
         ["Clerk.AttemptTimeout"] = "A_silent_server_costs_one_attempt_time_out",
         ["Clerk.MaxPendingPerSession"] = "A_clerk_opens_another_session_when_the_window_is_full",
         ["Clerk.TraceEvery"] = "TraceEvery_limits_only_new_traces",

@@ -44,7 +44,8 @@ internal sealed class EtcdMembers
         (_run, _cluster, _settings) = (run, cluster, configuration.Etcd!);
         _electionTimeout = configuration.ElectionTimeout;
         _lastStall = configuration.Faults.Duration - _settings.StallTime;
-        _hasEtcdFlags = configuration.Operator is { UsesEtcdFlags: true };
+        _hasEtcdFlags = configuration.Operator is { UsesEtcdFlags: true }
+            || configuration.Directories is { Command: not StartCommand.Serve };
         cluster.ServerStarted += Serve;
         cluster.Current.Groups[0].CommandApplied += (_, command, _) => NoteAlarm(command);
     }
