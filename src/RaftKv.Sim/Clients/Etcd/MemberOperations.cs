@@ -12,7 +12,7 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
 
     /// <summary>Whether every list of the members stays true, so that a wrong change must be refused.</summary>
     private bool AreMembersFixed => !operation.Notes.Settings.ChangesMembers
-        && operation.Notes.Configuration.ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
+        && operation.Notes.Configuration.HasFixedMembers();
 
     public Task RunAsync() => operation.Choose(16) switch
     {
@@ -36,7 +36,7 @@ internal sealed class MemberOperations(Operation operation, SimCluster cluster)
     private async Task CompareHashesAsync()
     {
         var first = await operation.CallAsync(
-            new HashKVRequest { Revision = operation.OneIn(2) ? operation.Revision() : 0 });
+            new HashKVRequest { Revision = operation.Pick(0, operation.Revision(), operation.OldestRevision()) });
         if (first is { Request: HashKVRequest { Revision: var asked }, Response: HashKVResponse hash })
             await operation.CallAsync(new HashKVRequest { Revision = asked > 0 ? asked : hash.Header.Revision });
     }
