@@ -25,6 +25,8 @@ public sealed class SavedScheduleTests
         { "38d721e", "class" },
         { "52048eb", "consensus" }, { "52048eb", "etcd" }, { "52048eb", "operations" }, { "52048eb", "operator" },
         { "52048eb", "class" }, { "52048eb", "availability" },
+        { "74d4547", "consensus" }, { "74d4547", "etcd" }, { "74d4547", "operations" }, { "74d4547", "operator" },
+        { "74d4547", "class" }, { "74d4547", "availability" }, { "74d4547", "directories" },
     };
 
     [Theory]

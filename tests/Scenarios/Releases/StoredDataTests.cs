@@ -149,7 +149,22 @@ public sealed class StoredDataTests : IDisposable
         Assert.Equal(ReleasedData.Rows(files["expected.txt"]), await ScanAsync(clerk));
     });
 
-    private static KvServerOptions OptionsOf(int id, string address) => new()
+    /// <summary>The node ran with read leases and an election timeout of 5 s.</summary>
+    [Fact]
+    public void The_store_of_74d4547_opens_with_its_promise() => Run(async platform =>
+    {
+        const string Address = "127.0.0.1:30421";
+        var files = ReleasedData.Unpack("74d4547-promise");
+        var volume = files.CopyTo("node1/", new SimVolume());
+        var file = await PromiseFile.OpenAsync(DiskOf(platform, volume), [.. volume.Files.Keys]);
+        Assert.Equal(TimeSpan.FromSeconds(5), (await file.RaiseAsync(TimeSpan.Zero)).Earlier);
+
+        using var server = await StartAsync(platform, volume, 1, Address);
+        await using var clerk = Connect(platform, Address);
+        Assert.Equal(ReleasedData.Rows(files["expected.txt"]), await ScanAsync(clerk));
+    });
+
+    internal static KvServerOptions OptionsOf(int id, string address) => new()
     {
         ClusterId = "raftkv",
         Address = address,

@@ -74,6 +74,19 @@ public sealed class ProgramReleaseTests
     }
 
     [ProgramFact]
+    public void A_saved_race_of_a_release_still_fails()
+    {
+        var file = ScheduleFile.Read(SavedScheduleTests.PathOf("race.json", "74d4547"), ClusterScenario.Instance);
+        var program = SampleRunTests.ProgramOf("tests/Fixtures/Threads");
+        var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => program));
+
+        var result = (file.Schedule with { Scenario = scenario }).Run();
+
+        Assert.Equal(file.Violates, result.Property);
+        Assert.Contains("exit code 1;", result.Violation, StringComparison.Ordinal);
+    }
+
+    [ProgramFact]
     public void A_test_binary_of_the_release_finds_the_same_seed() =>
         Assert.Equal("seed 2 failed", SimulatorReleaseTests.CallOldTest("Program", _program));
 }

@@ -49,6 +49,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("dd800ef")]
     [InlineData("38d721e")]
     [InlineData("52048eb")]
+    [InlineData("74d4547")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -100,6 +101,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("38d721e", true)]
     [InlineData("52048eb", false)]
     [InlineData("52048eb", true)]
+    [InlineData("74d4547", false)]
+    [InlineData("74d4547", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
