@@ -105,7 +105,7 @@ public sealed class CommandCodecTests
     [InlineData(Head + "FFFFFFFFFFFFFFFFFF02", "request id at byte 20 exceeds 64 bits")]
     [InlineData(Head + "0101", "first unacknowledged request at byte 12 lies below request 1")]
     [InlineData(Head + "010000", "operation at byte 13 is 0")]
-    [InlineData(Head + "010015", "operation at byte 13 is 21")]
+    [InlineData(Head + "01003F", "operation at byte 13 is 63")]
     [InlineData(Head + "01000205", "key at byte 14 is 5, but only 0 bytes remain")]
     [InlineData(Head + "010005016B02", "expected value at byte 16 is 2, neither 0 nor 1")]
     [InlineData(Head + "010006000000FFFFFFFF0F", "limit at byte 21 is 4294967295")]

@@ -106,6 +106,17 @@ public sealed class OperationTraitsTests
     }
 
     [Theory]
+    [MemberData(nameof(Every))]
+    public void An_operation_that_changes_a_lease_names_it_for_the_check_of_permissions(KvOperation operation)
+    {
+        var request = Of(operation, Present) with { Lease = LeaseId };
+        var attachesKey = request.Traits.HasKey && KvLimits.Default.Problem(request) is null;
+        var changesLease = attachesKey || operation is KvOperation.KeepLease or KvOperation.RevokeLease;
+
+        Assert.Equal(changesLease, request.Leases.Contains(LeaseId));
+    }
+
+    [Theory]
     [MemberData(nameof(Executed))]
     public void A_user_needs_the_permission_for_what_an_operation_changes_and_shows(KvOperation operation)
     {

@@ -40,6 +40,12 @@ internal sealed class OperationTraits
 
     /// <summary>Whether the request names a range of keys.</summary>
     public bool HasRange => Fields is OperationFields.Range or OperationFields.Watch;
+
+    /// <summary>
+    /// Whether the request may put a key on its lease, renew it or revoke it. The user then needs the permission for
+    /// the lease's keys.
+    /// </summary>
+    public bool ChangesLease => Options == OperationOptions.All || (Fields == OperationFields.Lease && Writes);
 }
 
 /// <summary>The origin of an operation's requests.</summary>
