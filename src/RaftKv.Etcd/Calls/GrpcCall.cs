@@ -29,7 +29,7 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
     private bool _hasMessage;
 
     public GrpcCall(IFeatureCollection features, IHeaderDictionary headers, CancellationToken aborted)
-        : base(features, Timeout(headers.GrpcTimeout), aborted)
+        : base(features, Timeout(headers.FirstValue("grpc-timeout")), aborted)
     {
         _headers = headers;
         _response = features.GetRequiredFeature<IHttpResponseFeature>();
@@ -37,11 +37,11 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
         _trailers = features.GetRequiredFeature<IHttpResponseTrailersFeature>().Trailers;
     }
 
-    public override string? Token => (string?)_headers["token"] ?? _headers.Authorization;
+    public override string? Token => _headers.AuthToken();
 
     public override string? CertificateName => CertifiedName;
 
-    public override bool RequiresLeader => _headers["hasleader"] == "true";
+    public override bool RequiresLeader => _headers.FirstValue("hasleader") == "true";
 
     /// <summary>Whether a request is a gRPC call.</summary>
     public static bool Is(IHttpRequestFeature request) =>
@@ -202,7 +202,7 @@ internal sealed class GrpcCall : HttpCall, IBufferWriter<byte>
 
     private void RequireGzip()
     {
-        var encoding = (string?)_headers.GrpcEncoding;
+        var encoding = _headers.FirstValue("grpc-encoding");
         if (encoding == "gzip")
             return;
         throw encoding is null or "" or "identity"

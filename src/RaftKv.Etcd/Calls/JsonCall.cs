@@ -44,9 +44,9 @@ internal sealed class JsonCall : HttpCall
             _response.Headers.TransferEncoding = "chunked";
     }
 
-    public override string? Token => (string?)_headers["token"] ?? _headers.Authorization;
+    public override string? Token => _headers.AuthToken();
 
-    public override bool RequiresLeader => _headers["Grpc-Metadata-hasleader"] == "true";
+    public override bool RequiresLeader => _headers.FirstValue("Grpc-Metadata-hasleader") == "true";
 
     /// <summary>Base64 makes keys and values a third longer.</summary>
     private long MaxTextBytes => (MaxRequestBytes / 3 * 4) + (64 * 1024);
