@@ -1,36 +1,30 @@
-using System.Globalization;
 using System.Text;
 using Serilog;
 using Serilog.Core;
 using Serilog.Events;
-using Serilog.Formatting.Display;
+using Serilog.Formatting;
 using Serilog.Sinks.File;
 
 namespace RaftKv.Node.Startup;
 
 /// <summary>
-/// A rolling log file that another program may truncate, as logrotate's <c>copytruncate</c> does. .NET writes at the
+/// A daily log file that another program may truncate, as logrotate's <c>copytruncate</c> does. .NET writes at the
 /// offset that it remembers, which would leave a hole of zeros.
 /// </summary>
 internal sealed class LogFile : FileLifecycleHooks, ILogEventSink, IDisposable
 {
-    private const string Line =
-        "{Timestamp:yyyy-MM-dd HH:mm:ss.fff zzz} {Level:u3} {SourceContext}: {Message:lj}{NewLine}{Exception}";
-
     private readonly Lock _gate = new();
     private readonly Logger _file;
     private Action? _followTruncation;
 
-    public LogFile(string path, RollingInterval interval, NodeOptions options) =>
+    public LogFile(string path, ITextFormatter formatter, long maxBytes, int filesKept) =>
         _file = new LoggerConfiguration().MinimumLevel.Verbose().WriteTo.File(
-            options.LogFormat == LogFormat.Json
-                ? new JsonLogFormatter()
-                : new MessageTemplateTextFormatter(Line, CultureInfo.InvariantCulture),
+            formatter,
             path,
-            rollingInterval: interval,
+            rollingInterval: RollingInterval.Day,
             rollOnFileSizeLimit: true,
-            fileSizeLimitBytes: options.LogFileMegabytes * 1024L * 1024,
-            retainedFileCountLimit: options.LogFilesKept,
+            fileSizeLimitBytes: maxBytes,
+            retainedFileCountLimit: filesKept,
             hooks: this).CreateLogger();
 
     /// <inheritdoc/>

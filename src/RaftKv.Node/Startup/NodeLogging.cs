@@ -7,6 +7,8 @@ using Serilog.Core;
 using Serilog.Debugging;
 using Serilog.Events;
 using Serilog.Extensions.Logging;
+using Serilog.Formatting;
+using Serilog.Formatting.Display;
 
 namespace RaftKv.Node.Startup;
 
@@ -14,6 +16,9 @@ namespace RaftKv.Node.Startup;
 internal static class NodeLogging
 {
     private const string ConsoleLine = "{Timestamp:HH:mm:ss.fff} {Level:u3} {Message:lj}{NewLine}{Exception}";
+
+    private const string FileLine =
+        "{Timestamp:yyyy-MM-dd HH:mm:ss.fff zzz} {Level:u3} {SourceContext}: {Message:lj}{NewLine}{Exception}";
 
     private static readonly string[] _consoles =
     [
@@ -33,17 +38,22 @@ internal static class NodeLogging
         var configuration = new LoggerConfiguration().MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel));
         if (options.LogFormat == LogFormat.Text)
             configuration.Enrich.With(new Escaping());
+        ITextFormatter formatter = options.LogFormat == LogFormat.Json
+            ? new JsonLogFormatter()
+            : new MessageTemplateTextFormatter(FileLine, CultureInfo.InvariantCulture);
+        var maxBytes = (long)options.LogFileMegabytes << 20;
         foreach (var file in outputs.Except([.. _consoles, "/dev/null"]))
         {
             RequireAppendable(file);
-            configuration.WriteTo.Sink(new LogFile(file, RollingInterval.Infinite, options));
+            configuration.WriteTo.Sink(
+                new NamedLogFile(Path.GetFullPath(file), formatter, maxBytes, options.LogFilesKept));
         }
 
         if (options.LogDirectory.Length > 0)
         {
             RequireWritable(options.LogDirectory, $"node{options.Id}.probe");
             var path = Path.Combine(options.LogDirectory, $"node{options.Id}-.log");
-            configuration.WriteTo.Sink(new LogFile(path, RollingInterval.Day, options));
+            configuration.WriteTo.Sink(new LogFile(path, formatter, maxBytes, options.LogFilesKept));
         }
 
         var console = OpenConsole(options.LogFormat);
