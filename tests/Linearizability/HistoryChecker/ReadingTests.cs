@@ -118,6 +118,18 @@ public sealed class ReadingTests : IDisposable
         Says(ExitCode.Illegal, "1 wrong", "score", "--initial", "nil", table);
     }
 
+    [Theory]
+    [InlineData("FILE\tExpected\nA b.edn\tLinearizable\n")]
+    [InlineData("\"file\"\t\"expected\"\r\n\"A b.edn\"\t\"linearizable\"\r\n")]
+    [InlineData("\n file \t expected \n A b.edn \t linearizable \n")]
+    public void Score_reads_a_table_with_capitals_quotes_or_blanks(string text)
+    {
+        Write("A b.edn", "write 1");
+        var table = Path.Combine(_folder, "expected.tsv");
+        File.WriteAllText(table, text);
+        Says(ExitCode.Linearizable, "1 right", "score", table);
+    }
+
     [Fact]
     public void Every_run_in_a_store_folder_is_checked()
     {
