@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Scenarios.Rigs;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.Operations.OperatorLab;
@@ -36,7 +37,7 @@ public sealed class JoiningScenarios
         lab.Sleep(10_000);
 
         Assert.True(joiner.Server!.Replica.Raft.IsBlank);
-        Assert.Contains(lab.Warnings, line => line.Contains($"this node ignores {wrong[0].Address}"));
+        Assert.Contains(lab.Warnings, line => line.Contains($"this node ignores {wrong[0].Address}, which belongs"));
         lab.SetRefusals(right, [joiner], refuses: false);
         Serve(right);
         AwaitJoin(lab, joiner, right);
@@ -53,6 +54,7 @@ public sealed class JoiningScenarios
         wiped.Serve(joins: true, others: nodes);
         lab.Sleep(5_000);
         Assert.NotEqual(NodeId.None, wiped.Server!.Replica.Raft.Leader);
+        Assert.Equal(0, ServerMetrics.Read(wiped.Server)["etcd_server_has_leader"]);
         KvReply? reply = null;
 
         wiped.Host.Post(async () => reply = await wiped.Server.ExecuteAsync(LabCluster.Command(KvRequest.Get("k"))));
@@ -118,6 +120,43 @@ public sealed class JoiningScenarios
         lab.Ask(cluster, async clerk => await clerk.TransferLeadershipAsync(namesLeader ? 1 : 2));
         Announce(lab, cluster, joiner);
         AwaitJoin(lab, joiner, cluster);
+        Assert.DoesNotContain(lab.Warnings, line => line.Contains("this node ignores"));
+    });
+
+    [Fact]
+    public void A_node_advises_no_removal_while_the_restored_member_that_it_names_is_down() => Run(lab =>
+    {
+        var cluster = lab.Found(5);
+        lab.PutAll(cluster, "saved");
+        lab.Save(cluster);
+        var joiner = lab.NewMachine(6);
+        joiner.Serve(joins: true, others: cluster[0]);
+        lab.Sleep(2_000);
+        lab.Restore(cluster);
+        cluster[0].Stop();
+
+        Announce(lab, cluster, joiner);
+
+        lab.Await("a warning", () => lab.Warnings.Exists(line => line.Contains("confirms that cluster")));
+        cluster[0].Serve();
+        AwaitJoin(lab, joiner, cluster);
+        Assert.DoesNotContain(lab.Warnings, line => line.Contains("Remove this node"));
+    });
+
+    [Fact]
+    public void A_new_member_reports_its_leader_while_it_receives_the_snapshot() => Run(lab =>
+    {
+        var cluster = lab.Found(1);
+        lab.PutAll(cluster, new string('v', 2_000));
+        var joiner = lab.NewMachine(2);
+        lab.World.Network.Link(cluster[0].Host.Index, joiner.Host.Index).Conditions = new() { BytesPerSecond = 4_000 };
+        joiner.Serve(joins: true, others: cluster);
+
+        Announce(lab, cluster, joiner);
+        lab.Sleep(5_000);
+
+        Assert.True(joiner.Server!.Replica.Raft.IsBlank);
+        Assert.Equal(1, ServerMetrics.Read(joiner.Server)["etcd_server_has_leader"]);
     });
 
     private static void Announce(OperatorLab lab, Machine[] cluster, Machine joiner)

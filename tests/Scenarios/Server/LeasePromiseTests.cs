@@ -49,6 +49,9 @@ public sealed class LeasePromiseTests
         Assert.True(await WaitsAfterRestartAsync());
         await rig.SleepAsync(_long * 3);
         Assert.False(await WaitsAfterRestartAsync());
+        var notices = rig.Lines.FindAll(line => $"{line}".Contains("no part in elections"));
+        Assert.Equal(2, notices.Count);
+        Assert.Contains("for up to 5000 ms", $"{notices[0]}");
 
         async Task<bool> WaitsAfterRestartAsync()
         {

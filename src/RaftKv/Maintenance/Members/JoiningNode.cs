@@ -18,7 +18,10 @@ internal sealed partial class JoiningNode
     private readonly KvServerOptions _options;
     private readonly ILogger _log;
     private readonly NamedMember[] _named;
-    private readonly HashSet<string> _warnedOf = [];
+
+    /// <summary>The callers of unknown clusters, in the order of their first calls.</summary>
+    private readonly List<string> _strangers = [];
+    private readonly HashSet<(string Caller, bool IsForeign)> _warnedOf = [];
 
     private JoiningNode(
         RaftNode node, Replica<KvResult> replica, ClusterIncarnation life, StoreNodeOptions options, ILogger log)
@@ -67,10 +70,26 @@ internal sealed partial class JoiningNode
 
         if (KnowsNoCluster)
             return MayJoinUnconfirmed(caller);
-        if (HasAskedAll && _warnedOf.Count < Configuration.MaxMembers && _warnedOf.Add(caller))
-            LogOtherCluster(_log, caller);
+        WarnOf(caller);
         AskNamedMembers();
         return false;
+    }
+
+    /// <summary>Only an answer from after the caller's first call can tell another cluster from a restore.</summary>
+    private void WarnOf(string caller)
+    {
+        if (_strangers.Count < Configuration.MaxMembers && !_strangers.Contains(caller))
+            _strangers.Add(caller);
+        var position = _strangers.IndexOf(caller);
+        if (position < 0 || _named.Any(member => member.StrangersWhenAsked <= position))
+            return;
+        var isForeign = _named.Length == 0 || _named.Any(member => member.HasNamedCluster);
+        if (!_warnedOf.Add((caller, isForeign)))
+            return;
+        if (isForeign)
+            LogOtherCluster(_log, caller);
+        else
+            LogUnknownCluster(_log, caller);
     }
 
     /// <summary>The options may name only members that are gone, or other new nodes.</summary>
@@ -100,8 +119,11 @@ internal sealed partial class JoiningNode
         do
         {
             member.IsQuestionDue = false;
+            var strangers = _strangers.Count;
             var answer = await calls.AskOneAsync(member.Address, cancellationToken: stopping);
             member.WasAsked = true;
+            member.StrangersWhenAsked = strangers;
+            member.HasNamedCluster = answer.Status is { Configuration.Founding: not 0 };
             if (answer.Status is { Configuration.Founding: not 0 and var founding, Incarnation: var incarnation })
             {
                 member.Cluster = new ClusterLife(founding, incarnation);
@@ -122,6 +144,12 @@ internal sealed partial class JoiningNode
     private static partial void LogOtherCluster(ILogger logger, string caller);
 
     [LoggerMessage(
+        LogLevel.Warning,
+        "this node ignores {Caller} until a member in its options confirms that cluster. Check that they are running",
+        EventName = "CalledByUnknownCluster")]
+    private static partial void LogUnknownCluster(ILogger logger, string caller);
+
+    [LoggerMessage(
         17, LogLevel.Warning,
         "this node joins the cluster of {Caller}, because no member in its options has told it of a cluster",
         EventName = "JoinsUnconfirmed")]
@@ -136,6 +164,12 @@ internal sealed partial class JoiningNode
 
         /// <summary>Whether a question has ended, with or without an answer.</summary>
         public bool WasAsked { get; set; }
+
+        /// <summary>How many strangers had called before the last question that has ended.</summary>
+        public int StrangersWhenAsked { get; set; }
+
+        /// <summary>Whether the member has answered that question with a cluster.</summary>
+        public bool HasNamedCluster { get; set; }
 
         public bool IsBeingAsked { get; set; }
 

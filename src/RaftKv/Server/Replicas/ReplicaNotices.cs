@@ -77,6 +77,16 @@ internal sealed class ReplicaNotices(
             LeaderHasUnapplied?.Invoke();
     }
 
+    /// <summary>Explains why a restarted voter takes no part in elections yet.</summary>
+    public void Started(TimeSpan earlierPromise)
+    {
+        if (!raft.KeepsEarlierPromise(raft.Now) || !raft.Configuration.IsVoter(raft.Id))
+            return;
+        var text = $"takes no part in elections for up to {Milliseconds(earlierPromise.Ticks)}: "
+            + "it promised that before its restart, so that a leader could answer reads by a lease";
+        ReplicaLog.Noticed(logger, LogLevel.Information, name, text);
+    }
+
     public void AppliesSlowly(NodeId successor, LogIndex entry, TimeSpan time)
     {
         SlowHandOvers++;

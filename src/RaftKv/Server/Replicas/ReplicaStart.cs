@@ -28,6 +28,7 @@ internal static class ReplicaStart
             state = state with { Promises = await promises.RaiseAsync(Lease.PromiseOf(options.Raft)) };
             var replica = new Replica<TResult>(
                 name, options, platform, machine, persister, state, memory, peers, observer, createOwner);
+            replica.Notices.Started(state.Promises.Earlier);
             if (promises.IsTooLong)
                 replica.Background.Run(stop => LowerLaterAsync(promises, state.Promises.Earlier, platform.Time, stop));
             return replica;
