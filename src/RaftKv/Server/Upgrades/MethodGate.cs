@@ -57,7 +57,13 @@ internal sealed class MethodGate(Raft raft, KvStateMachine machine, MemberChanne
         if (raft.Role != Role.Leader)
             return null;
         if (WhoIsMissing(agreeing) is { } missing)
-            return new KvReply(KvStatus.Busy, $"{missing} has not said yet whether it has {call.Key.Quoted()}");
+        {
+            return new KvReply(
+                KvStatus.Busy,
+                $"{missing} has not said yet whether it has {call.Key.Quoted()}; "
+                + "check that the leader can open a new connection to each member that runs");
+        }
+
         _passed.Add(call.Key);
         return null;
     }
