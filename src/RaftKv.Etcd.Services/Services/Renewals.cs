@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.KeyValue;
 using RaftKv.Wire;
@@ -68,6 +69,7 @@ internal sealed class Renewals(Store store)
             return;
         }
 
+        Tracing.LeaveTrace();
         long[] further = [.. waiters.Skip(1).Select(waiter => waiter.Request.Lease)];
         try
         {

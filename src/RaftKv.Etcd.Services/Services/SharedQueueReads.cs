@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.KeyValue;
 
@@ -29,6 +30,8 @@ internal sealed class SharedQueueReads(Store store)
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
     private async void ReadWhileWanted(KvKey name)
     {
+        // The reads serve later callers, too.
+        Tracing.LeaveTrace();
         var queue = new LockQueueKeys(name, request => store.Clerk.ExecuteAsync(request with { IsOfEtcd = true }))
         {
             CountsEveryKey = true,

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Google.Protobuf;
 using RaftKv.Etcd.Exit;
 using RaftKv.Scheduling;
@@ -38,6 +39,7 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
     /// <returns>Why the call failed; <see langword="null"/> if it succeeded.</returns>
     public async Task<EtcdException?> RunAsync(Method method, EtcdServices? services)
     {
+        using var span = http.EnterTrace(method);
         if (!method.IsStream)
         {
             _request = await http.ReadAsync(method.Parser, further: null, http.Cancellation);
@@ -65,6 +67,8 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
             }
         }
 
+        if (failure is not null)
+            span?.SetStatus(ActivityStatusCode.Error, $"{failure.Status}");
         for (var i = 0; i < _earlierResponses?.Count; i++)
             await http.WriteAsync(_earlierResponses[i], http.Cancellation);
         if (_response is not null)

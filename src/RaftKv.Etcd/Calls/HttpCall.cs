@@ -1,9 +1,11 @@
 using System.Buffers;
+using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
 using Google.Protobuf;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core.Features;
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Connections;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
@@ -111,6 +113,17 @@ internal abstract class HttpCall : IDisposable
     /// <summary>The name in the connection's certificate, whatever the protocol.</summary>
     protected string? CertifiedName =>
         _features.Get<ITlsConnectionFeature>()?.ClientCertificate is { } shown ? CommonName.Of(shown) : null;
+
+    /// <summary>Enters the trace that the client has named, if any. See <see cref="Tracing.Enter"/>.</summary>
+    public Activity? EnterTrace(Method method)
+    {
+        if (!Tracing.IsWanted)
+            return null;
+        var headers = _features.GetRequiredFeature<IHttpRequestFeature>().Headers;
+        return ActivityContext.TryParse(headers.FirstValue("traceparent"), null, isRemote: true, out var parent)
+            ? Tracing.Enter(method.Path.TrimStart('/'), parent)
+            : null;
+    }
 
     /// <summary>Counts the call before its request is read.</summary>
     /// <exception cref="EtcdException">Memory is short.</exception>

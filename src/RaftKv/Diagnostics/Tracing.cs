@@ -54,6 +54,13 @@ public static class Tracing
         return span is { Recorded: true } ? span : null;
     }
 
+    /// <summary>
+    /// Starts the span of a client's call, and makes it the current one for the rest of an async method. If the client
+    /// has not sampled its trace, the span is not recorded, and keeps the call's operations from starting traces.
+    /// </summary>
+    internal static Activity? Enter(string name, ActivityContext parent) =>
+        Source.StartActivity(name, ActivityKind.Server, parent);
+
     /// <summary>Leaves the caller's trace for the rest of an async method, and for the work that it starts.</summary>
     internal static void LeaveTrace()
     {
