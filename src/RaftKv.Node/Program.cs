@@ -9,7 +9,8 @@ if (EtcdCommand.IsNameOfProcess())
 if (args is [JobGuard.Argument])
     return JobGuard.Run();
 CollectorSettings.FitHeapToContainer();
-if (args is ["serve" or "etcd", ..])
+var isNode = args is ["serve" or "etcd", ..];
+if (isNode)
     HeapExhaustion.ExitOnIt();
 else
     HeapExhaustion.ReportIt();
@@ -25,5 +26,6 @@ Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS
 AppContext.SetSwitch("Microsoft.AspNetCore.Server.Kestrel.FinOnError", true);
 
 PrivateFiles.ForWholeProcess();
-using var traces = TraceExport.Start(Console.Error);
+// A node starts the export itself, once it has a log for the warnings.
+using var traces = isNode ? null : TraceExport.Start(Console.Error.WriteLine);
 return await NodeCommandLine.RunAsync(args, Console.Out, Console.Error);

@@ -108,6 +108,8 @@ internal sealed class NodeHost : IDisposable
         using var logging = NodeLogging.Create(options, events, settings?.LogOutputs);
         var log = logging.CreateLogger("RaftKv.Node");
         NodeLog.Starting(log, Release.Version);
+        RuntimeSettings.Log(log);
+        using var traces = TraceExport.Start(warning => NodeLog.Remark(log, warning));
         if (options.AnonymousClientsWarning() is { } open)
             NodeLog.Certificate(log, LogLevel.Warning, open);
         foreach (var remark in settings?.Remarks ?? [])

@@ -31,6 +31,10 @@ internal static partial class NodeLog
     [LoggerMessage(30, LogLevel.Information, "{Cap}")]
     public static partial void MemoryCap(ILogger logger, string cap);
 
+    /// <summary><c>.ci/runtime-settings</c> reads this line.</summary>
+    [LoggerMessage(LogLevel.Debug, "the garbage collector has the settings {Settings}")]
+    public static partial void CollectorSettings(ILogger logger, string settings);
+
     [LoggerMessage(4, LogLevel.Critical, "stopped because of a fault")]
     public static partial void Fault(ILogger logger, Exception fault);
 }

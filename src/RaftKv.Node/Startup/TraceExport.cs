@@ -15,25 +15,28 @@ internal static class TraceExport
 {
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
     private const string Protocol = "OTEL_EXPORTER_OTLP_PROTOCOL";
+    private const string Headers = "OTEL_EXPORTER_OTLP_HEADERS";
+    private const string Timeout = "OTEL_EXPORTER_OTLP_TIMEOUT";
     private const string TracesEndpoint = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
     private const string TracesProtocol = "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL";
     private const string TracesHeaders = "OTEL_EXPORTER_OTLP_TRACES_HEADERS";
     private const string TracesTimeout = "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT";
+    private const int DefaultTimeoutMs = 10_000;
 
-    /// <param name="error">Is told why no traces are sent although an endpoint is set.</param>
+    /// <param name="warn">Is told, on any thread, of wrong variables and of traces that do not arrive.</param>
     /// <returns>Ends the export; <see langword="null"/> if there is none.</returns>
-    public static IDisposable? Start(TextWriter error)
+    public static IDisposable? Start(Action<string> warn)
     {
         var exporters = Variables.Read("OTEL_TRACES_EXPORTER") ?? "otlp";
         if (InForce(TracesEndpoint, Endpoint) is not var (variable, endpoint)
             || !exporters.Contains("otlp", StringComparison.OrdinalIgnoreCase))
             return null;
         if (!Uri.TryCreate(endpoint, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
-            error.WriteLine($"{variable} must be a URL such as http://collector:4317. No traces are sent.");
+            warn($"{variable} must be a URL such as http://collector:4317. No traces are sent.");
         else if (InForce(TracesProtocol, Protocol) is (var name, not ("grpc" or "http/protobuf")))
-            error.WriteLine($"{name} must be grpc or http/protobuf. No traces are sent.");
+            warn($"{name} must be grpc or http/protobuf. No traces are sent.");
         else
-            return Build();
+            return TryBuild(warn);
         return null;
     }
 
@@ -43,11 +46,53 @@ internal static class TraceExport
         : null;
 
     // A method of its own, so that the libraries are loaded only if they are needed.
-    private static TracerProvider Build() => Sdk.CreateTracerProviderBuilder()
-        .ConfigureResource(resource => resource.AddService("raftkv").AddEnvironmentVariableDetector())
-        .AddSource(Tracing.SourceName)
-        .AddOtlpExporter(Override)
-        .Build();
+    private static TracerProvider? TryBuild(Action<string> warn)
+    {
+        try
+        {
+            var options = new OtlpExporterOptions();
+            Override(options);
+            options.TimeoutMilliseconds = ReadTimeout(warn);
+            if (TraceExporter.TryCreate(options, warn) is { } exporter)
+                return Build(exporter);
+            var variable = InForce(TracesHeaders, Headers)?.Variable;
+            warn($"{variable} must have the form name=value,name=value, with each name once. No traces are sent.");
+        }
+#pragma warning disable CA1031 // The library throws many types for a wrong variable, and telemetry must stop no node.
+        catch (Exception failure)
+#pragma warning restore CA1031
+        {
+            warn($"No traces are sent, because a variable OTEL_* is wrong: {failure.Message.ReplaceLineEndings(" ")}");
+        }
+
+        return null;
+    }
+
+    private static TracerProvider Build(TraceExporter exporter)
+    {
+        var batches = new BatchExportActivityProcessorOptions();
+        return Sdk.CreateTracerProviderBuilder()
+            .ConfigureResource(resource => resource.AddService("raftkv").AddEnvironmentVariableDetector())
+            .AddSource(Tracing.SourceName)
+            .AddProcessor(_ => new BatchActivityExportProcessor(
+                exporter, batches.MaxQueueSize, batches.ScheduledDelayMilliseconds,
+                batches.ExporterTimeoutMilliseconds, batches.MaxExportBatchSize))
+            .Build();
+    }
+
+    private static int ReadTimeout(Action<string> warn)
+    {
+        foreach (var variable in (string[])[TracesTimeout, Timeout])
+        {
+            if (Variables.Read(variable) is not { } text)
+                continue;
+            if (int.TryParse(text, CultureInfo.InvariantCulture, out var milliseconds) && milliseconds > 0)
+                return milliseconds;
+            warn($"{variable} is ignored, because it must be a positive number of milliseconds.");
+        }
+
+        return DefaultTimeoutMs;
+    }
 
     private static void Override(OtlpExporterOptions options)
     {
@@ -59,8 +104,5 @@ internal static class TraceExport
         else if (options.Endpoint.AbsolutePath.EndsWith("/v1/traces", StringComparison.Ordinal))
             options.Protocol = OtlpExportProtocol.HttpProtobuf;
         options.Headers = Variables.Read(TracesHeaders) ?? options.Headers;
-        if (int.TryParse(Variables.Read(TracesTimeout), CultureInfo.InvariantCulture, out var milliseconds)
-            && milliseconds > 0)
-            options.TimeoutMilliseconds = milliseconds;
     }
 }

@@ -19,6 +19,12 @@ internal sealed class TraceCollector : IDisposable
 
     public string Endpoint { get; }
 
+    /// <summary>The HTTP status of the next responses.</summary>
+    public int Status { get; set; } = 200;
+
+    /// <summary>The header <c>Authorization</c> of the last request.</summary>
+    public string? Authorization { get; private set; }
+
     /// <summary>The spans so far.</summary>
     public Span[] Spans
     {
@@ -38,6 +44,7 @@ internal sealed class TraceCollector : IDisposable
             try
             {
                 var call = await _listener.GetContextAsync();
+                Authorization = call.Request.Headers["Authorization"];
                 using var body = new MemoryStream();
                 await call.Request.InputStream.CopyToAsync(body);
                 // An ExportTraceServiceRequest has ResourceSpans, these have ScopeSpans, and these have Spans.
@@ -52,6 +59,7 @@ internal sealed class TraceCollector : IDisposable
                     }
                 }
 
+                call.Response.StatusCode = Status;
                 call.Response.Close();
             }
             catch (Exception closed) when (closed is HttpListenerException or ObjectDisposedException)

@@ -59,6 +59,10 @@ public sealed class TraceTests
     [Theory]
     [InlineData("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "collector:4317", "TRACES_ENDPOINT must be a URL")]
     [InlineData("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/json", "must be grpc or http/protobuf")]
+    [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "Authorization: Bearer secret", "OTLP_HEADERS must have the form")]
+    [InlineData("OTEL_EXPORTER_OTLP_TRACES_HEADERS", "A: secret==,A: secret==", "TRACES_HEADERS must have the form")]
+    [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE", "absent.crt", "No traces are sent.*absent.crt")]
+    [InlineData("OTEL_BSP_MAX_QUEUE_SIZE", "0", "No traces are sent.*maxQueueSize")]
     [InlineData("OTEL_TRACES_EXPORTER", "none", "^$")]
     public void No_traces_are_sent_if_a_variable_forbids_it_or_is_wrong(string name, string value, string message)
     {
@@ -66,8 +70,9 @@ public sealed class TraceTests
         using var variables = new EnvironmentVariables(
             ("OTEL_EXPORTER_OTLP_ENDPOINT", collector.Endpoint), (name, value));
         using var error = new StringWriter();
-        using var export = TraceExport.Start(error);
+        using var export = TraceExport.Start(error.WriteLine);
         Assert.Null(export);
         Assert.Matches(message, $"{error}");
+        Assert.DoesNotContain("secret", $"{error}");
     }
 }

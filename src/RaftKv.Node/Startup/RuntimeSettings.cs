@@ -1,0 +1,56 @@
+using System.Globalization;
+using Microsoft.Extensions.Logging;
+using RaftKv.Hosting.Nodes;
+
+namespace RaftKv.Node.Startup;
+
+/// <summary>
+/// Tells the operator which settings of the runtime are in force. The native program's runtime silently ignores a value
+/// with <c>0x</c>, and the prefix <c>COMPlus_</c>. We do not enforce such a limit: the store may have outgrown it.
+/// </summary>
+internal static class RuntimeSettings
+{
+    private const string Limit = "GCHeapHardLimit";
+    private const string Percent = "GCHeapHardLimitPercent";
+
+    /// <summary>Logs the garbage collector's settings, and warns of a heap limit that has no effect.</summary>
+    public static void Log(ILogger log)
+    {
+        var settings = GC.GetConfigurationVariables();
+        if (log.IsEnabled(LogLevel.Debug))
+        {
+            var text = string.Join(' ', settings.Select(setting => $"{setting.Key}={setting.Value}"));
+            NodeLog.CollectorSettings(log, text);
+        }
+
+        var heapBytes = NodeMemory.LimitBytes;
+        if (Warning(Limit, heapBytes, heapBytes, Variables.Read) is { } ofLimit)
+            NodeLog.Remark(log, ofLimit);
+        if (settings.GetValueOrDefault(Percent) is long percent
+            && Warning(Percent, percent, heapBytes, Variables.Read) is { } ofPercent)
+            NodeLog.Remark(log, ofPercent);
+    }
+
+    /// <summary>The warning of a limit that is set, but not in force; otherwise <see langword="null"/>.</summary>
+    /// <param name="setting">The name of the variable, without its prefix.</param>
+    /// <param name="inForce">The value that the runtime uses.</param>
+    /// <param name="heapBytes">The memory that the heap may take.</param>
+    /// <param name="read">Reads an environment variable.</param>
+    public static string? Warning(string setting, long inForce, long heapBytes, Func<string, string?> read)
+    {
+        var variable = read($"DOTNET_{setting}") is null ? $"COMPlus_{setting}" : $"DOTNET_{setting}";
+        if (read(variable) is not { } value)
+            return null;
+        var digits = value.StartsWith("0x", StringComparison.OrdinalIgnoreCase) ? value[2..] : value;
+        var isNumber = long.TryParse(digits, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var wanted);
+        if (isNumber && (wanted == 0 || wanted == inForce))
+            return null;
+
+        var given = $"{variable}={value}";
+        var warning = $"{given} is not in force: the heap may take {heapBytes >> 20} MiB.";
+        if (!isNumber)
+            return $"{warning} Write only hexadecimal digits, without a unit.";
+        var correct = $"DOTNET_{setting}={digits.Trim()}";
+        return given == correct ? warning : $"{warning} If the store fits into that limit, write {correct}.";
+    }
+}
