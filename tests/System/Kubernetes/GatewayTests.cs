@@ -1,3 +1,4 @@
+using RaftKv.Scenarios.Documents;
 using RaftKv.Scenarios.Node;
 using Xunit;
 
