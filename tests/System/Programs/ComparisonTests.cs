@@ -43,7 +43,9 @@ public sealed class ComparisonTests(SharedWorkers workers)
     public async Task The_broker_behaves_as_RabbitMQ()
     {
         await using var server = await RealServer.StartAsync("rabbitmq", RabbitMqFactAttribute.Programs);
-        await CompareAsync("broker", calls: 600, Bus, $"amqp://guest:guest@127.0.0.1:{server.Port}");
+        var address = $"amqp://guest:guest@127.0.0.1:{server.Port}";
+        await CompareAsync("redeclarations", calls: 220, Bus, address);
+        await CompareAsync("broker", calls: 600, Bus, address);
     }
 
     private static void Deploy(string folder)

@@ -5,14 +5,6 @@ internal sealed class Declarations(BrokerConnection connection, VirtualHost host
 {
     private const string Reserved = "amq.";
 
-    /// <summary>The arguments in which two declarations of a queue must agree, and whether each is a number.</summary>
-    private static readonly (string Name, bool IsNumber)[] _queueArguments =
-    [
-        ("x-expires", true), ("x-message-ttl", true), ("x-max-length", true), ("x-max-length-bytes", true),
-        ("x-max-priority", true), ("x-delivery-limit", true), ("x-dead-letter-exchange", false),
-        ("x-dead-letter-routing-key", false), ("x-overflow", false), ("x-single-active-consumer", false),
-    ];
-
     private string _lastQueue = "";
 
     /// <summary>Returns a queue. An empty name stands for the one that the channel has declared last.</summary>
@@ -55,6 +47,21 @@ internal sealed class Declarations(BrokerConnection connection, VirtualHost host
     {
         if (!isSame)
             throw AmqpException.Precondition($"inequivalent arg '{argument}' for {subject}");
+    }
+
+    private static void RequireValid(BrokerQueue queue, string subject)
+    {
+        if (QueueArguments.FindInvalid(queue.Arguments) is { } argument)
+            throw AmqpException.Precondition($"invalid arg '{argument}' for {subject}");
+        var transient = queue switch
+        {
+            { IsAutoDelete: true } => "auto-delete",
+            { Owner: not null } => "exclusive-owner",
+            { IsDurable: false } => "non-durable",
+            _ => null,
+        };
+        if (transient is not null && QueueArguments.TypeOf(queue.Arguments) == QueueArguments.Quorum)
+            throw AmqpException.Precondition($"invalid property '{transient}' for {subject}");
     }
 
     private AmqpWriter? DeclareExchange(AmqpReader fields)
@@ -165,26 +172,22 @@ internal sealed class Declarations(BrokerConnection connection, VirtualHost host
     private void Declare(BrokerQueue wanted)
     {
         var subject = host.Describe("queue", wanted.Name);
-        if (wanted.Arguments.TextOf("x-queue-type") == "stream")
+        if (QueueArguments.TypeOf(wanted.Arguments) == "stream")
             throw AmqpException.Missing("streams", "Use a classic queue or a quorum queue in tests.");
-        foreach (var (name, isNumber) in _queueArguments)
+        if (!host.Queues.ContainsKey(wanted.Name))
         {
-            if (isNumber && wanted.Arguments.Find(name) is { Number: null or < 0 })
-                throw AmqpException.Precondition($"invalid arg '{name}' for {subject}");
+            RequireValid(wanted, subject);
+            host.Queues.Add(wanted.Name, wanted);
+            return;
         }
 
-        if (host.Queues.TryAdd(wanted.Name, wanted))
-            return;
         var old = Queue(wanted.Name);
         if (old.Owner != wanted.Owner)
             throw AmqpException.Locked($"cannot obtain exclusive access to locked {subject}");
         RequireSame(old.IsDurable == wanted.IsDurable, "durable", subject);
         RequireSame(old.IsAutoDelete == wanted.IsAutoDelete, "auto_delete", subject);
-        foreach (var (name, _) in _queueArguments)
-        {
-            var value = wanted.Arguments.Find(name);
-            RequireSame(old.Arguments.Find(name)?.IsLike(value) ?? value is null, name, subject);
-        }
+        if (QueueArguments.FindChanged(old.Arguments, wanted.Arguments) is { } changed)
+            RequireSame(isSame: false, changed, subject);
     }
 
     private AmqpWriter? Purge(AmqpReader fields)

@@ -19,6 +19,7 @@ internal abstract class GeneratedCalls(int seed)
             "deployed-files" => new FileCalls(seed, isDeployed: true),
             "sockets" => new SocketCalls(seed),
             "sql" => new SqlCalls(seed),
+            "redeclarations" => new Redeclarations(seed),
             _ => new BrokerCalls(seed),
         };
         for (var number = 1; number <= count; number++)
