@@ -9,11 +9,7 @@ var app = builder.Build();
 if (args is ["migrate"])
 {
     await using var scope = app.Services.CreateAsyncScope();
-    var database = scope.ServiceProvider.GetRequiredService<Accounts>().Database;
-    // All copies run the setup at once. Without this lock, two of them can apply the same migration.
-    await database.OpenConnectionAsync();
-    await database.ExecuteSqlRawAsync("SELECT pg_advisory_lock(1)");
-    await database.MigrateAsync();
+    await scope.ServiceProvider.GetRequiredService<Accounts>().Database.MigrateAsync();
     return;
 }
 

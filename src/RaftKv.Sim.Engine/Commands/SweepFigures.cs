@@ -32,9 +32,23 @@ internal static class SweepFigures
             var finished = $"{Number(count.Finished)} of {Count(count.Seeds, "seed")}";
             var back = count.PlannedRollbacks > 0 ? $", and rolled back in {Number(count.RolledBack)}," : "";
             yield return $"{"Deployed",-LabelColumns}{count.Service} in {finished}{back} while the client worked";
-            if (count.HasEqualBuilds)
-                yield return $"{"Note",-LabelColumns}both builds of {count.Service} have the same assemblies";
+            if (count.HasRequests)
+                yield return $"{"Served",-LabelColumns}after the migration, {Count(count.ServedByPrevious, "request")} "
+                    + $"by the previous build and {Number(count.ServedByNew)} by the new one";
+            foreach (var note in NotesOf(count))
+                yield return $"{"Note",-LabelColumns}{note}";
         }
+    }
+
+    private static IEnumerable<string> NotesOf(DeploymentCount count)
+    {
+        if (count.HasEqualBuilds)
+            yield return $"both builds of {count.Service} have the same assemblies";
+        if (count.Missed is (var stage, IsDueToWaits: true))
+            yield return $"the {stage} of {count.Service} had to wait, so the client has missed its end. "
+                + "Let the client work for longer.";
+        foreach (var note in count.Notes)
+            yield return $"in seed {note.Seed}, but with neither build alone: {note.Text}";
     }
 
     private static IEnumerable<string> Simulated(SweepResult sweep)

@@ -52,6 +52,7 @@ internal sealed class ProcessConsole(ProgramProcess process)
             LastLines.Dequeue();
         LastLines.Enqueue(line);
         process.Host.Errors.Read(line, process.Scheduler.NowTicks);
+        Witness.Current.NoticeLine(process, line);
         if (LogLine.IsFatal(line))
             process.FailedStart?.LoggedFatal();
         process.Scheduler.Record(process.Loop, TraceKind.Output, line.Length, 0, $"{line}");

@@ -76,7 +76,7 @@ internal static class FailureReport
         void WritePage(Timeline.Section[] found, bool isComplete) => File.WriteAllText(page, TimelinePage.Of(
             timeline with
             {
-                OpensAt = DecisiveEvents.StartOf(timeline, causeAt),
+                OpensAt = failure.WaitStartTicks is null ? DecisiveEvents.StartOf(timeline, causeAt) : timeline.OpensAt,
                 Sections = [.. known, .. found, new("Go on", "", [.. Commands(minimizer, path, isComplete)])],
             }));
     }

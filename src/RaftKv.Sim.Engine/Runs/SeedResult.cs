@@ -84,8 +84,14 @@ internal sealed record SeedResult
 
     public bool HasDeploymentBegun { get; init; }
 
-    /// <inheritdoc cref="Programs.RequestWatch.Kinds"/>
-    public IReadOnlyList<string> FailedRequests { get; init; } = [];
+    /// <summary>Each <see cref="Symptom.Kind"/> that has occurred.</summary>
+    public IReadOnlyList<string> SymptomKinds { get; init; } = [];
+
+    /// <summary>The kind that has failed the seed; null: none has.</summary>
+    public string? FailedSymptom { get; init; }
+
+    /// <summary>The time at which the wait began, if the failure is a long wait.</summary>
+    public long? WaitStartTicks { get; init; }
 
     /// <summary>The trace, if it was recorded.</summary>
     public IReadOnlyCollection<TraceLine> Trace { get; init; } = [];

@@ -77,7 +77,9 @@ internal sealed partial record Timeline
             End = end,
             Lanes = hosts,
             Vocabulary = result.Vocabulary,
-            OpensAt = plan is null ? null : Math.Min(end, Micros(plan.Min(each => (long?)each.AtTicks) ?? 0)),
+            OpensAt = result.WaitStartTicks is { } waitStart ? Micros(waitStart)
+                : plan is null ? null
+                : Math.Min(end, Micros(plan.Min(each => (long?)each.AtTicks) ?? 0)),
             Sections = [.. Explanations(result, details: violation?[1..] ?? [])],
             Messages = [.. Delivered(lines, hosts, result)],
             States =

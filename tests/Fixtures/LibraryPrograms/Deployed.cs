@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Logging;
@@ -31,6 +32,17 @@ internal static class Deployed
             AnswerAsync(context, build.Equals(context.Request.RouteValues["build"]) ? "throws" : "none"));
         app.MapGet("/slow/{id}", _ => Task.Delay(Timeout.Infinite, app.Lifetime.ApplicationStopping));
         await app.RunAsync();
+    }
+
+    /// <summary>Serves only after it has reached another copy, which it tries once.</summary>
+    public static async Task MeetAsync(string peer)
+    {
+        const int Port = 7000;
+        using var listener = TcpListener.Create(Port);
+        listener.Start();
+        using var connection = new TcpClient();
+        await connection.ConnectAsync(peer, Port);
+        await ServeAsync("any", "none");
     }
 
     public static async Task<int> MigrateAsync(string outcome)

@@ -15,6 +15,18 @@ switch (args)
         return await Deployed.MigrateAsync(outcome);
     case ["visits", var rounds, .. var paths]:
         return await Deployed.VisitAsync(int.Parse(rounds), paths);
+    case ["meets", var copy]:
+        await Deployed.MeetAsync(copy == "1" ? "web2" : "web1");
+        break;
+    case ["notes"]:
+        await Notes.ServeAsync();
+        break;
+    case ["creates-notes"]:
+        await Notes.CreateTableAsync();
+        break;
+    case ["sql", .. var words]:
+        await Notes.RunAsync(string.Join(' ', words));
+        break;
     case ["certificates"]:
         await Certificates.CheckAsync();
         break;

@@ -46,7 +46,9 @@ public sealed class PreviousBuildTests(SharedWorkers workers) : IClassFixture<Sh
         Assert.InRange(sums[0].Finished, 7, 12);
         Assert.InRange(sums[0].RolledBack, 1, 6);
         Assert.Matches(
-            @"^Deployed +web in \d+ of 12 seeds, and rolled back in \d,.*\nNote +both builds of web have the same",
+            @"^Deployed +web in \d+ of 12 seeds, and rolled back in \d,.*\n"
+            + @"Served +after the migration, \d\d+ requests by the previous build and \d\d+ by the new one\n"
+            + "Note +both builds of web have the same",
             string.Join('\n', SweepFigures.Deployments(sums)));
     }
 
@@ -64,6 +66,7 @@ public sealed class PreviousBuildTests(SharedWorkers workers) : IClassFixture<Sh
     [InlineData("throws", "threw FormatException: unknown format")]
     [InlineData("handled", "threw FormatException: unknown format")]
     [InlineData("500", "got status 500")]
+    [InlineData("503", "got status 503")]
     public void A_request_that_only_the_deployment_breaks_fails_the_first_seed(string symptom, string message)
     {
         var violation = FirstViolation(SystemOf(Web(symptom), "broken-in/old broken-in/new work"));
@@ -77,9 +80,8 @@ public sealed class PreviousBuildTests(SharedWorkers workers) : IClassFixture<Sh
     [InlineData("broken-in/old")]
     [InlineData("broken-in/new")]
     [InlineData("slow")]
-    [InlineData("work")]
-    public void Failures_of_one_build_alone_cancelled_requests_and_status_503_fail_no_seed(string path) =>
-        Assert.Null(FirstViolation(SystemOf(Web("503"), path)));
+    public void Failures_of_one_build_alone_and_cancelled_requests_fail_no_seed(string path) =>
+        Assert.Null(FirstViolation(SystemOf(Web(), $"{path} work")));
 
     [ProgramTheory]
     [InlineData("throws", "FormatException: no such column")]

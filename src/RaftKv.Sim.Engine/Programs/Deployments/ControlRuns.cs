@@ -14,7 +14,7 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
 
     private static readonly BuildAge[] _builds = [BuildAge.Previous, BuildAge.New];
 
-    private readonly Dictionary<(ProgramOptions, ulong Seed, BuildAge), IReadOnlyList<string>> _failedRequests = [];
+    private readonly Dictionary<(ProgramOptions, ulong Seed, BuildAge), IReadOnlyList<string>> _symptoms = [];
     private TimeSpan _cpu;
 
     public SeedResult Run(WorkerRequest request, ProgramOptions options)
@@ -30,10 +30,16 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
             result = result with { Violation = string.Join(NoteStart, parts) };
         }
 
+        var hasNotes = isShown && result.Verdict == SeedVerdict.Passed;
+        var counts = result.Deployments.Select(count => count with
+        {
+            Notes = [.. count.Notes.Where(note => hasNotes && ControlWith(note.Kind, options, request.Seed) is null)],
+        });
+        result = result with { Deployments = [.. counts] };
         return result with { CpuElsewhere = _cpu };
     }
 
-    /// <summary>Repeats a run for as long as it ends at a request that also fails without a deployment.</summary>
+    /// <summary>Repeats a run for as long as it ends at a symptom that also occurs without a deployment.</summary>
     /// <returns>The last run.</returns>
     public (WorkerRequest Request, SeedResult Result) RunPastUsualFailures(
         WorkerRequest request, ProgramOptions options)
@@ -42,34 +48,38 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
         while (true)
         {
             var result = RunOnce(request);
-            if (result is not { Property: RequestWatch.Property, FailedRequests: [.., var kind] })
-                return (request, result);
-            var controls =
-                from seed in _furtherSeeds.Append(request.Seed)
-                from build in _builds
-                select FailedRequestsOf(options, seed, build);
-            if (controls.FirstOrDefault(kinds => kinds.Contains(kind)) is not { } found)
+            if (result.FailedSymptom is not { } kind || ControlWith(kind, options, request.Seed) is not { } found)
                 return (request, result);
             usual.AddRange(found);
             request = request with { Options = options with { UsualFailures = [.. usual] } };
         }
     }
 
-    private IReadOnlyList<string> FailedRequestsOf(ProgramOptions options, ulong seed, BuildAge build)
+    /// <summary>Returns all symptoms of the first control run that has a certain one; null: none has it.</summary>
+    private IReadOnlyList<string>? ControlWith(string kind, ProgramOptions options, ulong ownSeed)
     {
-        if (_failedRequests.TryGetValue((options, seed, build), out var known))
+        var controls =
+            from seed in _furtherSeeds.Append(ownSeed)
+            from build in _builds
+            select SymptomsOf(options, seed, build);
+        return controls.FirstOrDefault(kinds => kinds.Contains(kind));
+    }
+
+    private IReadOnlyList<string> SymptomsOf(ProgramOptions options, ulong seed, BuildAge build)
+    {
+        if (_symptoms.TryGetValue((options, seed, build), out var known))
             return known;
         var alone = options with { OnlyBuild = build, Faults = options.Faults & StopFaults.Harmless };
         var result = RunOnce(WorkerRequest.Of(alone.ScheduleOf(seed)) with { Options = alone });
-        return _failedRequests[(options, seed, build)] = result.FailedRequests;
+        return _symptoms[(options, seed, build)] = result.SymptomKinds;
     }
 
     private string Diagnose(WorkerRequest request, ProgramOptions options, SeedResult failure)
     {
         if (!failure.HasDeploymentBegun)
             return "The failure does not need the deployment, which had not begun.";
-        if (failure.Property == RequestWatch.Property)
-            return "The failure needs the deployment: with either build alone, no request fails in this way.";
+        if (failure.Property == Symptoms.Property)
+            return "The failure needs the deployment: with either build alone, nothing fails in this way.";
         var untraced = request with { RecordsTrace = false, RecordsValues = false };
         string? doubt = null;
         foreach (var build in _builds)

@@ -10,11 +10,14 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal sealed class Deployment(
     ScenarioRun run, ProgramOptions options, ServiceOptions service, LoadedPrograms code, ProgramHost[] copies,
-    ProgramHost? migration) : FaultInjector(run.World, Lanes.Services.Deployments[copies[0].Node.Index])
+    MigrationJob? migration) : FaultInjector(run.World, Lanes.Services.Deployments[copies[0].Node.Index])
 {
     public const string MigrationSucceeds = "the migration succeeds";
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>A service that gets no request for this long, although the client works, is a queue's worker.</summary>
+    private static readonly TimeSpan _longestSilence = TimeSpan.FromSeconds(3);
 
     /// <summary>The default of Kubernetes, and the time that .NET's host allows for its stop.</summary>
     public static readonly TimeSpan GracePeriod = TimeSpan.FromSeconds(30);
@@ -23,10 +26,14 @@ internal sealed class Deployment(
     private readonly HashSet<int> _upgraded = [];
     private Queue<DeploymentPlan.Step> _steps = [];
     private TimeSpan _origin;
-    private bool _hasClientSeenUpgrade;
-    private bool _hasClientSeenRollback;
+    private TimeSpan _canary;
 
     public required Func<bool> IsClientWorking { get; init; }
+
+    /// <summary>Whether the client has yet to open its first connection.</summary>
+    public required Func<bool> IsClientIdle { get; init; }
+
+    public required Readiness Readiness { get; init; }
 
     /// <inheritdoc cref="FaultSettings.IsCalm"/>
     public required bool IsCalm { get; init; }
@@ -43,19 +50,26 @@ internal sealed class Deployment(
 
     public IEnumerable<string> Builds => copies.Select(copy => $"{copy.Node} has the {HostBuild.NameOf(copy.Build)}");
 
-    public DeploymentCount Count => new(service.Name, code.HasEqualBuilds(service))
-    {
-        Seeds = 1,
-        Finished = _hasClientSeenUpgrade ? 1 : 0,
-        PlannedRollbacks = _rollsBack ? 1 : 0,
-        RolledBack = _hasClientSeenRollback ? 1 : 0,
-    };
+    public bool IsReplacing => Awaited is { IsMigration: false };
+
+    public MigrationJob? Migration => migration;
+
+    /// <summary>The plan; null before the start, and if a reduction has removed the deployment.</summary>
+    public DeploymentPlan? Plan { get; private set; }
+
+    public DeploymentTally Tally => field ??= new(
+        World, copies, IsClientWorking,
+        new DeploymentCount(service.Name, code.HasEqualBuilds(service))
+        {
+            Seeds = 1,
+            PlannedRollbacks = _rollsBack ? 1 : 0,
+        });
 
     /// <summary>Prepares the hosts. The copies get their first build, which also runs the setup.</summary>
     public void Install()
     {
         // It stays down until the deployment begins.
-        migration?.KeepDown();
+        migration?.Host.KeepDown();
         foreach (var (index, copy) in copies.Index())
         {
             copy.Install(BuildOf(index, BuildAge.Previous));
@@ -66,67 +80,80 @@ internal sealed class Deployment(
         }
     }
 
-    /// <summary>
-    /// Runs the migration once, for a run of the new build alone. It may fail, because the new build's setup may have
-    /// done its work.
-    /// </summary>
-    public void MigrateBeforehand()
-    {
-        if (migration is null)
-            return;
-        migration.StartAs(migration.Role with { Restarts = true });
-        World.RunUntil(() => !migration.Node.IsRunning, options.Recovery);
-        migration.KeepDown();
-    }
-
     public override void Start() => Begin(() =>
     {
         // Not the duration in the seed's settings, which a reduction shortens.
         var plan = DeploymentPlan.Draw(Choose, copies.Length, options.Duration, _rollsBack, IsCalm);
-        _origin = World.Now;
+        Plan = plan;
         _steps = new(plan.Steps);
-        Later(plan.Begin, Migrate);
+        // Rare requests and background jobs need time to meet the other build. Odd seeds have no rollback to fit in.
+        if (IsCalm && run.Seed % 4 == 3 && copies.Length > 1)
+            _canary = plan.SpareTime(options.Duration);
+        AwaitFirstRequest(() =>
+        {
+            _origin = World.Now;
+            Later(plan.Begin, () => WhenWarm(Migrate));
+        });
     });
 
-    private static bool IsReady(ProgramHost copy) =>
-        copy.HasEnded || (copy.NextBuild is null && !copy.Processes[^1].GenericHosts.Exists(GenericHost.IsStarting));
+    private static bool HasStarted(ProgramHost copy) =>
+        copy.HasEnded || (copy.NextBuild is null && Readiness.HasStarted(copy.Processes[^1]));
 
     private HostBuild BuildOf(int index, BuildAge age) =>
         HostBuild.Of(options.OnlyBuild ?? age, options, service, index + 1, code);
 
+    private void AwaitFirstRequest(Action then)
+    {
+        var deadline = World.Now + Readiness.LongestWait;
+        var silentSince = World.Now;
+        When(IsOver, then);
+
+        bool IsOver()
+        {
+            if (World.Now >= deadline || !IsClientWorking() || copies.Any(Readiness.HasServed))
+                return true;
+            var mayGetRequest = IsClientIdle() || Readiness.IsAnyWarmingUp || copies.Any(Readiness.HasOpenRequest);
+            if (mayGetRequest)
+                silentSince = World.Now;
+            return !copies.Any(Readiness.TakesRequests) || World.Now - silentSince >= _longestSilence;
+        }
+    }
+
+    /// <summary>A warm-up shows only in the answers after a start, so check just before the next step.</summary>
+    private void WhenWarm(Action then)
+    {
+        var deadline = World.Now + Readiness.LongestWait;
+        When(() => World.Now >= deadline || !IsClientWorking() || !copies.Any(IsWarmingUp), then);
+
+        bool IsWarmingUp(ProgramHost copy) => copy.Running is { } process && Readiness.IsWarmingUp(process);
+    }
+
     private void Migrate()
     {
         HasBegun = true;
-        if (migration is null || options.OnlyBuild is not null)
+        if (migration is not { IsDue: true })
         {
             Record(copies[0], $"the deployment of {service.Name} begins");
             ScheduleNextStep();
             return;
         }
 
-        Record(migration, $"the deployment of {service.Name} begins with the migration of the new build");
-        migration.Revive();
-        Await(migration, host => host.HasEnded);
+        Record(migration.Host, $"the deployment of {service.Name} begins with the migration of the new build");
+        migration.Start();
+        Await(migration.Host, host => host.HasEnded);
     }
 
     private void ScheduleNextStep()
     {
-        Awaited = null;
-        if (IsClientWorking())
-        {
-            _hasClientSeenUpgrade |= Array.TrueForAll(copies, copy => copy.Build == BuildAge.New);
-            _hasClientSeenRollback = _rollsBack && _steps.Count == 0;
-        }
-
         if (!_steps.TryPeek(out var step))
             return;
-        var untilDue = _origin + step.At - World.Now;
-        Later(untilDue > step.LeastPause ? untilDue : step.LeastPause, () =>
+        var untilDue = _origin + step.At + (_upgraded.Count > 0 ? _canary : TimeSpan.Zero) - World.Now;
+        Later(untilDue > step.LeastPause ? untilDue : step.LeastPause, () => WhenWarm(() =>
         {
             _steps.Dequeue();
             Begin(() => Replace(step));
-            Await(copies[step.Copy], IsReady);
-        });
+            Await(copies[step.Copy], HasStarted);
+        }));
     }
 
     private void Replace(DeploymentPlan.Step step)
@@ -154,14 +181,21 @@ internal sealed class Deployment(
     private void Await(ProgramHost host, Func<ProgramHost, bool> isDone)
     {
         Awaited = host;
-        Later(_pollInterval, () =>
+        When(() => isDone(host), () =>
         {
-            if (isDone(host))
-                ScheduleNextStep();
-            else
-                Await(host, isDone);
+            Awaited = null;
+            Tally.StepEnded(isLast: _steps.Count == 0);
+            ScheduleNextStep();
         });
     }
+
+    private void When(Func<bool> condition, Action then) => Later(_pollInterval, () =>
+    {
+        if (condition())
+            then();
+        else
+            When(condition, then);
+    });
 
     private void Record(ProgramHost host, string text) =>
         World.Scheduler.Record(null, TraceKind.Fault, host.Node.Index, 0, $"{text}");

@@ -3,7 +3,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Programs;
 
 /// <summary>The steps of a deployment. All are drawn at once, so the others stay if a reduction removes one.</summary>
-/// <param name="Begin">The time of the migration. All times count from the start of the programs.</param>
+/// <param name="Begin">The time of the migration. All times count from the first request.</param>
 /// <param name="Steps">The replacements, in their order.</param>
 internal sealed record DeploymentPlan(TimeSpan Begin, IReadOnlyList<DeploymentPlan.Step> Steps)
 {
@@ -38,6 +38,13 @@ internal sealed record DeploymentPlan(TimeSpan Begin, IReadOnlyList<DeploymentPl
         TimeSpan DrawPause() => choose.Between("pause", longestPause / 3, longestPause);
 
         int[] Shuffle(IEnumerable<int> all) => [.. all.OrderBy(_ => choose.Bits("order"))];
+    }
+
+    /// <summary>Returns the time for which the steps can pause, and still end while a usual client works.</summary>
+    public TimeSpan SpareTime(TimeSpan duration)
+    {
+        var spare = (duration * 0.8) - Steps[^1].At - ProgramHost.RestartDelay;
+        return spare > TimeSpan.Zero ? spare : TimeSpan.Zero;
     }
 
     /// <summary>The replacement of one copy.</summary>

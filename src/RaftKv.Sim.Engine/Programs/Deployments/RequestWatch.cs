@@ -1,87 +1,86 @@
 using System.Data.Common;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
 
-/// <summary>
-/// Fails a calm seed if a request fails once a deployment has begun, because the client's retry would hide that. It
-/// watches all services: a changed answer breaks the service that has asked.
-/// </summary>
-internal sealed class RequestWatch(ProgramOptions options, List<Deployment> deployments)
+/// <summary>Finds the <see cref="Symptoms"/> in responses: exceptions and error statuses.</summary>
+internal sealed class RequestWatch(
+    Symptoms symptoms, IReadOnlyList<Deployment> deployments, IReadOnlyList<PostgresHost> databases)
 {
-    public const string Property = "the deployment breaks no request";
-    public const string EndEvent = "Microsoft.AspNetCore.Hosting.EndRequest";
+    /// <summary>A rarer status may be missing from all control runs by chance.</summary>
+    private const int LeastRepetitions = 3;
 
-    private const int InternalServerError = 500;
+    private const int LeastRaces = 5;
 
-    /// <summary>The requests whose exception a middleware has caught. Their status is not known yet.</summary>
-    private readonly List<(object Context, Exception Exception)> _caught = [];
+    /// <summary>One race can cause a burst of errors, because its loser retries.</summary>
+    private static readonly TimeSpan _longestRace = TimeSpan.FromSeconds(5);
 
-    /// <summary>The kinds of failed requests, in the order in which each has first occurred.</summary>
-    public List<string> Kinds { get; } = [];
+    private readonly Dictionary<string, (int Count, long FirstTicks)> _series = [];
+    private readonly HashSet<(ProgramProcess Process, string Route)> _warm = [];
 
-    /// <summary>Notes an event of ASP.NET Core about a request.</summary>
-    public void Notice(string name, object context, Exception? exception)
+    public void Judge(ServedRequest request)
     {
-        using var outside = HookTable.Leave();
-        var isUnhandled = name == ServerErrors.UnhandledEvent;
-        if (!isUnhandled && exception is not null)
-        {
-            _caught.Add((context, exception));
+        if (symptoms.WatchedServiceOf(request.Process) is not { } service)
             return;
+        if (request.IsServed)
+            _warm.Add((request.Process, request.Route));
+        if (request is { Exception: not null } or { Status: 500 } && !MayBeCausedByStop(request.Exception))
+        {
+            var cause = request.Exception?.GetBaseException();
+            var kind = $"{service} {request.Route} {cause?.GetType()} {(cause as DbException)?.SqlState}";
+            symptoms.Fail(kind, request.Process.Host, request.Outcome, request.Exception);
         }
-
-        exception ??= _caught.Find(each => each.Context == context).Exception;
-        _caught.RemoveAll(each => each.Context == context);
-        var status = ServerErrors.Read(ServerErrors.Read(context, "Response"), "StatusCode") as int?;
-        if (!isUnhandled && status < InternalServerError)
-            return;
-        // An IExceptionHandler suppresses the event of its exception.
-        exception ??= Feature(context, "IExceptionHandlerFeature", "Error") as Exception;
-        if (exception is not null || status == InternalServerError)
-            Judge(ProgramProcess.Current, context, exception);
-    }
-
-    private static object? Feature(object context, string name, string property)
-    {
-        var features = ServerErrors.Read(context, "Features") as IEnumerable<KeyValuePair<Type, object>> ?? [];
-        var (type, feature) = features.FirstOrDefault(each => each.Key.Name == name);
-        return type?.GetProperty(property)?.GetValue(feature);
-    }
-
-    /// <summary>Leaves out paths and messages, because their ids differ from run to run.</summary>
-    private static string KindOf(ServiceOptions service, object context, Exception? exception)
-    {
-        var endpoint = Feature(context, "IExceptionHandlerFeature", "Endpoint")
-            ?? Feature(context, "IEndpointFeature", "Endpoint");
-        var cause = exception?.GetBaseException();
-        return $"{service.Name} {endpoint} {cause?.GetType()} {(cause as DbException)?.SqlState}";
-    }
-
-    private void Judge(ProgramProcess process, object context, Exception? exception)
-    {
-        var host = process.Host;
-        var service = options.Servers.FirstOrDefault(each => each.Hosts.Contains(host.Node.Name));
-        if (service is null or { Previous.AllowFailedRequests: true } || process.HasEnded
-            || host.World.Failure is not null || IsCausedByStop(process, exception))
-            return;
-        var kind = KindOf(service, context, exception);
-        if (Kinds.Contains(kind) || options.UsualFailures?.Contains(kind) == true)
-            return;
-        Kinds.Add(kind);
-        var isJudged = deployments.Exists(each => each.HasBegun && !each.Service.Previous!.AllowFailedRequests);
-        if (!isJudged || options.OnlyBuild is not null)
-            return;
-        if (exception is not null)
-            Witness.Current.Errors.KeepUnhandled(exception);
-        host.World.Fail(Property, $"on {host.Node}, {ServerErrors.Describe(context, exception)}");
-    }
-
-    /// <summary>A stop cancels the requests of its own process, and those of others that call this process.</summary>
-    private bool IsCausedByStop(ProgramProcess process, Exception? exception) =>
-        process.Signals.IsTerminating || exception switch
+        else if (request is { Status: >= 400 and not ServedRequest.Abandoned, IsProbe: false })
         {
-            // These may also come from data in another format, so they have an excuse only while a copy is away.
-            null or EndOfStreamException => deployments.Exists(each => each.Awaited is { IsMigration: false }),
-            _ => Outages.Explain(exception),
-        };
+            JudgeStatus(request, service);
+        }
+    }
+
+    /// <summary>Correct clients get these when they race with each other, or with their own retries.</summary>
+    private static bool IsOfRace(int status) => status is 404 or 408 or 409 or 410 or 412 or 423 or 425 or 429;
+
+    private static bool IsUnavailable(int status) => status is 502 or 503 or 504;
+
+    private void JudgeStatus(ServedRequest request, string service)
+    {
+        var kind = $"{service} {request.Route} status {request.Status}";
+        // The 503 of a warm-up in a control run must not excuse the 503 of a copy that has served before.
+        symptoms.Record(kind);
+        if (IsUnavailable(request.Status) && _warm.Contains((request.Process, request.Route)))
+            kind += " when warm";
+        symptoms.Note(kind, request.Process.Host, request.Outcome);
+        if (!symptoms.AreJudged || IsDoubtful(request, service))
+            return;
+
+        var now = request.Process.Scheduler.NowTicks;
+        var (count, firstTicks) = _series.GetValueOrDefault(kind, (0, now));
+        _series[kind] = (++count, firstTicks);
+        if (IsOutage(request.Status, count, new TimeSpan(now - firstTicks)))
+        {
+            var text = $"{request.Outcome}, like {count - 1} requests before it since {Seconds.Moment(firstTicks)}";
+            symptoms.Fail(kind, request.Process.Host, text);
+        }
+    }
+
+    private bool IsOutage(int status, int count, TimeSpan length)
+    {
+        var isPlanned = length <= symptoms.AllowedPause;
+        return IsOfRace(status)
+            ? count >= LeastRaces && length > _longestRace && !isPlanned
+            : count >= LeastRepetitions && !(IsUnavailable(status) && isPlanned);
+    }
+
+    /// <summary>A restart or a short lock may explain these. The <see cref="WaitWatch"/> limits their length.</summary>
+    private bool IsDoubtful(ServedRequest request, string service) =>
+        request is { Exception: not null } or { Status: 500 }
+        || (IsUnavailable(request.Status) && deployments.Any(each => each.IsReplacing && each.Service.Name != service))
+        || (IsOfRace(request.Status) && databases.Any(database => database.Waiters.Any()));
+
+    /// <summary>A stop breaks the requests of other processes that call the stopped one.</summary>
+    private bool MayBeCausedByStop(Exception? exception) => exception switch
+    {
+        // These may also come from data in another format, so they have an excuse only while a copy is away.
+        null or EndOfStreamException => deployments.Any(each => each.IsReplacing),
+        _ => Outages.Explain(exception),
+    };
 }

@@ -3,31 +3,66 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Programs;
 
 /// <summary>The deployments of all services in one seed. Most systems have none.</summary>
-internal sealed class SeedDeployments(SimWorld world, ProgramOptions options, FaultSettings faults)
+internal sealed class SeedDeployments(
+    ScenarioRun run, HostContext context, IReadOnlyList<ProgramHost> hosts, IReadOnlyList<PostgresHost> databases)
 {
-    private readonly List<Deployment> _all = [];
-    private RequestWatch? _requests;
+    private static readonly TimeSpan _lockInterval = TimeSpan.FromSeconds(1);
 
-    public void Add(Deployment deployment)
+    private readonly SimWorld _world = run.World;
+    private readonly ProgramOptions _options = context.Options;
+    private readonly Witness _witness = Witness.Current;
+    private readonly Readiness _readiness = new(run.World, Witness.Current.Requests);
+    private readonly List<Deployment> _all = [];
+    private readonly Dictionary<ProgramProcess, LockChain> _locks = [];
+    private Symptoms? _symptoms;
+    private LogWatch? _logs;
+
+    private ProgramHost? Client => hosts.FirstOrDefault(host => host.IsClient);
+
+    public void Add(ServiceOptions service, LoadedPrograms code, ProgramHost[] copies, ProgramHost? migration)
     {
+        var job = migration is null ? null : new MigrationJob(migration, service, code);
+        var deployment = new Deployment(run, _options, service, code, copies, job)
+        {
+            IsClientWorking = IsClientWorking,
+            IsClientIdle = () => Client?.Running?.Sockets.CalledHosts.Count == 0,
+            Readiness = _readiness,
+            IsCalm = context.Faults.IsCalm,
+        };
         _all.Add(deployment);
         deployment.Install();
     }
 
-    /// <summary>Call this after the setups, and before the programs start.</summary>
+    /// <summary>Call this when the databases run.</summary>
+    public void BeforeSetups()
+    {
+        if (_all.Count > 0)
+            WithoutBreaks(() => _all.ForEach(deployment => deployment.Migration?.BeforeSetups()));
+    }
+
+    /// <summary>Brings production up, and starts the client and the deployments. Call this after the setups.</summary>
     public void Start()
     {
-        if (options.OnlyBuild == BuildAge.New)
+        if (_all.Count == 0)
+            return;
+        _witness.Requests.Ended += _readiness.Notice;
+        if (context.Faults.IsCalm)
+            WatchSymptoms();
+        var startTime = TimeSpan.Zero;
+        WithoutBreaks(() =>
         {
-            var network = world.Network.Options.Conditions;
-            world.Network.SetConditions(network with { Break = Ratio.Zero });
-            _all.ForEach(deployment => deployment.MigrateBeforehand());
-            world.Network.SetConditions(network);
+            _all.ForEach(deployment => deployment.Migration?.AfterSetups());
+            startTime = StaggeredStart.OfPrograms(_world, hosts.Where(host => !host.Node.IsRunning && !host.HasEnded));
+        });
+        foreach (var deployment in _all)
+        {
+            _witness.Requests.Ended += deployment.Tally.Notice;
+            deployment.Start();
+            if (deployment.Plan is { } plan)
+                deployment.Tally.Expect(plan, startTime);
         }
 
-        if (_all.Count > 0 && faults.IsCalm)
-            Witness.Current.Requests = _requests = new RequestWatch(options, _all);
-        _all.ForEach(deployment => deployment.Start());
+        WatchLocks();
     }
 
     /// <summary>Runs the remaining steps after the repair, and fails the seed if one of them does not end.</summary>
@@ -39,15 +74,27 @@ internal sealed class SeedDeployments(SimWorld world, ProgramOptions options, Fa
             while (MustGoOn(deployment))
             {
                 var host = deployment.Awaited;
-                var limit = options.Recovery + Deployment.GracePeriod;
-                var hasMovedOn = world.RunUntil(() => deployment.Awaited != host || !MustGoOn(deployment), limit);
-                if (!hasMovedOn && host is not null && world.Failure is null)
+                var limit = _options.Recovery + Deployment.GracePeriod;
+                var hasMovedOn = _world.RunUntil(() => deployment.Awaited != host || !MustGoOn(deployment), limit);
+                if (!hasMovedOn && host is not null && _world.Failure is null)
                     FailAt(host, limit);
             }
         }
 
         bool MustGoOn(Deployment deployment) =>
-            deployment.IsPending && world.Failure is null && !(options.Apis.Count > 0 && hasClientExited());
+            deployment.IsPending && _world.Failure is null && !(_options.Apis.Count > 0 && hasClientExited());
+    }
+
+    /// <summary>Names the lock that a migration or a start waits for.</summary>
+    public void ExplainFailure()
+    {
+        if (_world.Failure is null or { Property: Symptoms.Property })
+            return;
+        foreach (var host in _all.Select(deployment => deployment.Awaited).OfType<ProgramHost>())
+        {
+            if (_locks.TryGetValue(host.Processes[^1], out var chain))
+                Unsupported.Hint($"{host.Node} has waited for the database.{chain.Text}");
+        }
     }
 
     public SeedResult AddTo(SeedResult result)
@@ -55,21 +102,60 @@ internal sealed class SeedDeployments(SimWorld world, ProgramOptions options, Fa
         if (_all.Count == 0)
             return result;
         var builds = string.Join(", ", _all.SelectMany(deployment => deployment.Builds));
-        return result with
+        _logs?.Complete();
+        var counts = _all.ConvertAll(deployment => deployment.Tally.Count);
+        // A symptom belongs to no single deployment. The summary prints it after all of them.
+        counts[^1] = counts[^1] with { Notes = [.. _symptoms?.Notes ?? []] };
+        return (_symptoms?.AddTo(result) ?? result) with
         {
             Violation = result.Violation is { } violation ? $"{violation}\n  Builds: {builds}." : null,
-            Deployments = [.. _all.Select(deployment => deployment.Count)],
+            Deployments = counts,
             HasDeploymentBegun = _all.Exists(deployment => deployment.HasBegun),
-            FailedRequests = [.. _requests?.Kinds ?? []],
         };
+    }
+
+    private bool IsClientWorking() => Client is null or { HasEnded: false, Role.Checks.HasClientEnded: false };
+
+    private void WatchSymptoms()
+    {
+        _symptoms = new Symptoms(run, _options, _all);
+        _logs = new LogWatch(_symptoms);
+        var waits = new WaitWatch(_world, _symptoms, _witness.Requests, databases, IsClientWorking);
+        _witness.Requests.Ended += new RequestWatch(_symptoms, _all, databases).Judge;
+        _witness.Requests.Ended += waits.Ended;
+        _witness.Thrown += _logs.Thrown;
+        _witness.Logged += _logs.Logged;
+        waits.Poll();
+    }
+
+    /// <summary>A timeout has often ended the statement when its program fails, so this looks earlier.</summary>
+    private void WatchLocks()
+    {
+        foreach (var process in _all.Select(deployment => deployment.Awaited?.Running).OfType<ProgramProcess>())
+        {
+            var name = process.Host.Node.Name;
+            if (!_locks.ContainsKey(process) && LockChain.Of(databases, name) is { } chain && chain.Host == name)
+                _locks[process] = chain;
+        }
+
+        if (databases.Count > 0 && _all.Exists(deployment => deployment.IsPending))
+            _world.After(_lockInterval, WatchLocks);
+    }
+
+    private void WithoutBreaks(Action action)
+    {
+        var network = _world.Network.Options.Conditions;
+        _world.Network.SetConditions(network with { Break = Ratio.Zero });
+        action();
+        _world.Network.SetConditions(network);
     }
 
     private void FailAt(ProgramHost host, TimeSpan limit)
     {
         var details = $"after {Seconds.Duration(limit)} without faults; its last output: {host.LastOutput}";
         if (host.IsMigration)
-            world.Fail(Deployment.MigrationSucceeds, $"{host.Node} has not exited {details}");
+            _world.Fail(Deployment.MigrationSucceeds, $"{host.Node} has not exited {details}");
         else
-            world.Fail("the deployment ends", $"{host.Node} has not completed its start {details}");
+            _world.Fail("the deployment ends", $"{host.Node} has not completed its start {details}");
     }
 }

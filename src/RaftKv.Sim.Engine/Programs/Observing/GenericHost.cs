@@ -49,6 +49,7 @@ internal static class GenericHost
         if (!HookTable.IsInside || ProgramProcess.Current is not { HasEnded: false, HasFailedService: false } process)
             return;
         using var outside = HookTable.Leave();
+        Witness.Current.NoticeException(process, thrown);
         if (process.GenericHosts.Exists(host => StopsFor(host, thrown)))
             process.Host.ServiceFailed(process, thrown);
         else

@@ -13,6 +13,9 @@ internal static partial class LogLine
     /// <summary>Returns whether a line may be the message or the exception of the entry above it.</summary>
     public static bool IsDetail(string line) => Detail().IsMatch(line);
 
+    /// <summary>Returns whether a line has a code that is no part of a longer number or identifier.</summary>
+    public static bool HasCode(string line, string code) => Number().Matches(line).Any(match => match.Value == code);
+
     /// <summary>Returns a text without the times, counts and identifiers in which its repetitions differ.</summary>
     public static string WithoutNumbers(string text) => Number().Replace(text, "#");
 

@@ -29,10 +29,13 @@ internal sealed class LoggedErrors
     }
 
     /// <summary>Returns the most repeated error, and among equals the latest; null: there is none.</summary>
-    public Error? MostRepeated()
+    public Error? MostRepeated() => All().MaxBy(error => (error.Count, error.LastTicks));
+
+    /// <summary>Returns one error of each kind.</summary>
+    public IEnumerable<Error> All()
     {
         EndEntry();
-        return _kinds.Values.MaxBy(error => (error.Count, error.LastTicks));
+        return _kinds.Values;
     }
 
     public void Clear()

@@ -7,14 +7,16 @@ internal sealed class StuckServers
 {
     private readonly List<ProgramHost> _servers;
     private readonly Scheduler _scheduler;
+    private readonly FailedResponses _responses = new();
     private readonly long _repairTicks;
     private readonly long _messagesAtRepair;
 
     /// <summary>Begins to watch, at the moment of the repair.</summary>
-    public StuckServers(List<ProgramHost> servers, Scheduler scheduler)
+    public StuckServers(List<ProgramHost> servers, Scheduler scheduler, ServedRequests requests)
     {
         (_servers, _scheduler, _repairTicks) = (servers, scheduler, scheduler.NowTicks);
         _messagesAtRepair = Messages;
+        requests.Ended += _responses.Add;
         // The errors of a server that stays down may say why it has ended.
         foreach (var server in servers.Where(server => !server.HasEnded))
             server.Errors.Clear();
@@ -22,7 +24,11 @@ internal sealed class StuckServers
 
     /// <summary>True if a server still repeats an error in the second half of the wait.</summary>
     public bool KeepsFailing => _servers.Exists(server => server.Errors.MostRepeated() is { Count: > 1 } error
-        && error.LastTicks > (_repairTicks + _scheduler.NowTicks) / 2);
+        && IsRecent(error.LastTicks));
+
+    /// <summary>True if a server still rejects a request in the second half of the wait, as with status 401.</summary>
+    public bool KeepsRejecting =>
+        _responses.MostRepeated is { Count: > 1, IsRejection: true } failure && IsRecent(failure.LastTicks);
 
     /// <summary>True if no server is down, or has restarted since the repair.</summary>
     public bool AllKeptRunning => _servers.TrueForAll(server => EndOf(server) is null);
@@ -32,8 +38,9 @@ internal sealed class StuckServers
 
     private long Messages => _servers is [var any, ..] ? any.World.Network.MessageCount : 0;
 
-    /// <summary>Names the servers that have ended, and then each server's most repeated error.</summary>
-    public IEnumerable<string> Describe() => _servers.Select(EndOf).Concat(_servers.Select(ErrorOf)).OfType<string>();
+    /// <summary>Names the most repeated failed response, the servers that have ended, and their errors.</summary>
+    public IEnumerable<string> Describe() =>
+        _servers.Select(EndOf).Concat(_servers.Select(ErrorOf)).Prepend(FailedResponse()).OfType<string>();
 
     private static string Times(long count) => count == 1 ? "once" : $"{count} times";
 
@@ -44,6 +51,13 @@ internal sealed class StuckServers
         var times = server.HasEnded ? Times(error.Count) : $"{Times(error.Count)} since the repair";
         return $"{server.Node} has logged this {times}, last at {Seconds.Moment(error.LastTicks)}: {error.Text}";
     }
+
+    private bool IsRecent(long ticks) => ticks > (_repairTicks + _scheduler.NowTicks) / 2;
+
+    private string? FailedResponse() => _responses.MostRepeated is { Count: > 1 } failure
+        ? $"this request has failed {failure.Count} times since the repair, last at "
+            + $"{Seconds.Moment(failure.LastTicks)}: {failure.Text}"
+        : null;
 
     private string? EndOf(ProgramHost server)
     {

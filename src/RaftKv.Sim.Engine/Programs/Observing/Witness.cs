@@ -15,6 +15,7 @@ internal sealed class Witness : IDisposable
     public Witness(SimWorld world, ProgramOptions options)
     {
         Current = this;
+        Requests = new ServedRequests(seesBeginnings: options.HasDeployment);
         if (!world.Trace.IsRecording)
             return;
         Texts = new WireTexts
@@ -25,20 +26,28 @@ internal sealed class Witness : IDisposable
         world.Network.Describe = Texts.Describe;
     }
 
+    /// <summary>Occurs when a program throws an exception, whether or not it catches it.</summary>
+    public event Action<ProgramProcess, Exception>? Thrown;
+
+    /// <summary>Occurs when a program has written a line that is no stack frame.</summary>
+    public event Action<ProgramProcess, string>? Logged;
+
     /// <summary>The witness of the seed that runs now.</summary>
     public static Witness Current { get; private set; } = null!;
 
     public ProgramAssertions Assertions { get; } = new();
     public ServerErrors Errors { get; } = new();
-
-    /// <summary>Null unless this is a calm seed with a deployment.</summary>
-    public RequestWatch? Requests { get; set; }
+    public ServedRequests Requests { get; }
 
     /// <summary>Describes messages; null if nobody reads the trace.</summary>
     public WireTexts? Texts { get; }
 
     public CertificateStores StoresOf(ProgramHost host) =>
         CollectionsMarshal.GetValueRefOrAddDefault(_stores, host, out _) ??= new CertificateStores(host);
+
+    public void NoticeException(ProgramProcess process, Exception exception) => Thrown?.Invoke(process, exception);
+
+    public void NoticeLine(ProgramProcess process, string line) => Logged?.Invoke(process, line);
 
     /// <summary>Disposes something when the seed has ended.</summary>
     public void Keep(IDisposable resource) => _kept.Add(resource);

@@ -98,10 +98,10 @@ internal sealed class PostgresControl : IDisposable
 
     /// <summary>Returns those of some stopped processes that have been granted their lock.</summary>
     public HashSet<int> Unblocked(IEnumerable<int> pids) =>
-    [
-        .. Rows($"SELECT pid FROM unnest(ARRAY[{string.Join(',', pids)}]) pid WHERE pg_blocking_pids(pid) = '{{}}'")
-            .Select(pid => int.Parse(pid, CultureInfo.InvariantCulture)),
-    ];
+        Pids($"SELECT pid FROM unnest(ARRAY[{string.Join(',', pids)}]) pid WHERE pg_blocking_pids(pid) = '{{}}'");
+
+    /// <summary>Returns the processes that keep one from getting its lock.</summary>
+    public HashSet<int> BlockersOf(int pid) => Pids($"SELECT unnest(pg_blocking_pids({pid}))");
 
     public void Dispose()
     {
@@ -115,6 +115,8 @@ internal sealed class PostgresControl : IDisposable
     private static UnsupportedProgramException TooLong() => new(
         $"A statement has kept PostgreSQL busy for {LimitSeconds} real seconds. Simulated time stands still during a "
         + "statement, which may wait only for locks. It cannot wait for the clock or for a DEFERRABLE snapshot.");
+
+    private HashSet<int> Pids(string sql) => [.. Rows(sql).Select(pid => int.Parse(pid, CultureInfo.InvariantCulture))];
 
     /// <summary>Runs a statement as the superuser, and returns the values of its only column.</summary>
     private IEnumerable<string> Rows(string sql)

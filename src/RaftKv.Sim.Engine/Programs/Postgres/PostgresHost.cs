@@ -34,6 +34,16 @@ internal sealed class PostgresHost : IDisposable
     /// <summary>False until a client has mentioned a time-out. Sessions need not ask for their values before.</summary>
     public bool UsesTimeouts { get; set; }
 
+    /// <summary>The sessions that wait for a lock.</summary>
+    public IEnumerable<PostgresSession> Waiters => _sessions.Where(session => session.IsWaiting);
+
+    /// <summary>Returns a session that holds a waiter's lock, or is ahead of it in the queue; null: none.</summary>
+    public PostgresSession? BlockerOf(PostgresSession waiter)
+    {
+        var pids = Control.BlockersOf(waiter.Pid);
+        return _sessions.Find(other => other is { HasEnded: false, Number: not null } && pids.Contains(other.Pid));
+    }
+
     /// <summary>Gives a real process the number by which programs know it.</summary>
     public int Register(int pid) => _numbers[pid] = ++_lastNumber;
 

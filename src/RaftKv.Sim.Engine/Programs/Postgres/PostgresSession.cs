@@ -44,6 +44,12 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
     /// <summary>True while a statement waits for a lock. Its process is stopped.</summary>
     public bool IsWaiting { get; private set; }
 
+    /// <summary>The name of the client's host.</summary>
+    public string ClientName => client.RemoteAddress;
+
+    /// <summary>The present transaction, or else the last one.</summary>
+    public TransactionText Transaction { get; private set; } = new(0);
+
     public bool HasEnded { get; private set; }
 
     /// <summary>Like the real server, a session notices that its client is gone only after its statement.</summary>
@@ -87,7 +93,12 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         else
         {
             if (_state == Idle)
+            {
                 _transactionStart = Clock.GetUtcNow();
+                Transaction = new TransactionText(client.Scheduler.NowTicks);
+            }
+
+            Transaction.Add(request);
             host.UsesTimeouts |= request.Exists(MentionsTimeout);
             _steps.Begin(request.Select(_sql.Rewrite), isInTransaction: _state != Idle);
             RunStep();

@@ -23,7 +23,10 @@ internal static partial class ArgumentText
             + "To keep blanks in an argument, give a list in a .json file: \"arguments\": [\"--name\", \"a b\"].";
 
     private static string?[] TextsOf(ServiceOptions service) =>
-        [service.Arguments, service.Setup, service.Previous?.Arguments, service.Previous?.Migration];
+    [
+        service.Arguments, service.Setup, service.Previous?.Arguments, service.Previous?.Migration,
+        service.Previous?.PreviousMigration?.Arguments,
+    ];
 
     [GeneratedRegex("\"[^\"]*\"|'[^']*'")]
     private static partial Regex Quoted();

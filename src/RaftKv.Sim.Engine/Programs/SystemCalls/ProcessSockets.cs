@@ -11,6 +11,12 @@ internal sealed class ProcessSockets(ProgramProcess process)
     private readonly Dictionary<(ushort Port, bool IsLocal), IDisposable> _ports = [];
     private ushort _nextPort = FirstEphemeralPort;
 
+    /// <summary>Whether the process has ever listened at a port.</summary>
+    public bool HasListened { get; private set; }
+
+    /// <summary>The indexes of the hosts to which the process has tried to connect.</summary>
+    public HashSet<int> CalledHosts { get; } = [];
+
     private uint OwnAddress => Endpoint.AddressOf(process.Host.Node.Index);
 
     private string OwnName => process.Host.Node.Name;
@@ -52,6 +58,7 @@ internal sealed class ProcessSockets(ProgramProcess process)
         if (socket.Local.Port == 0 && Bind(socket, default) != SocketError.None)
             return SocketError.AddressInUse;
         socket.Listen();
+        HasListened = true;
         OpenOrClose(socket.Local.Port);
         return SocketError.None;
     }
@@ -68,6 +75,8 @@ internal sealed class ProcessSockets(ProgramProcess process)
             return socket.Connect(remote with { Address = Endpoint.Loopback }, AddressOf(OwnName, remote.Port, true));
         var address = remote.Address is Endpoint.Any or Endpoint.Loopback ? OwnAddress : remote.Address;
         var host = process.Host.World.Nodes.FirstOrDefault(node => Endpoint.AddressOf(node.Index) == address);
+        if (host is not null)
+            CalledHosts.Add(host.Index);
         var network = process.Host.World.Network;
         if (host is not null && network.ListenerAt(AddressOf(host.Name, remote.Port, isLocal: false)) is null
             && network.ListenerAt(AddressOf(host.Name, remote.Port, isLocal: true)) is not null)

@@ -41,7 +41,7 @@ public sealed class SystemFileTests : IDisposable
         var options = Read("""
             { "services": [ { "name": "web", "program": "A.dll", "setup": "x", "environment": { "MyName": "v" },
                               "arguments": ["x y"] } ] }
-            """) with { Date = Rules.DefaultDate };
+            """) with { Date = ProgramOptions.DefaultDate };
         var path = _directory.File("failures/seed.json");
         ScheduleFile.Of(options.ScheduleOf(1), SeedResult.Broken(1, "failed"), []).Write(path);
         Assert.Contains("\"../A.dll\"", File.ReadAllText(path), StringComparison.Ordinal);
@@ -86,7 +86,28 @@ public sealed class SystemFileTests : IDisposable
         Assert.Equivalent(service.Options, options.Services[0], strict: true);
     }
 
+    [Fact]
+    public void A_file_describes_migration_programs_and_a_pause_as_a_test_does()
+    {
+        var options = Read("""
+            { "services": [ { "name": "web", "program": "A.dll", "previous": {
+                "program": "B.dll", "migration": { "program": "C.dll" }, "allowedPause": 30,
+                "previousMigration": { "program": "D.dll", "arguments": "up" } } } ] }
+            """);
+        var service = SimService.Of("web", _directory.File("A.dll")).WithPrevious(_directory.File("B.dll"))
+            .WithMigration(_directory.File("C.dll")).WithPreviousMigration(_directory.File("D.dll"), "up")
+            .WithAllowedPause(TimeSpan.FromSeconds(30));
+
+        Assert.Equivalent(service.Options, options.Services[0], strict: true);
+    }
+
     [Theory]
+    [InlineData(
+        """{ "name": "a", "program": "A.dll", "previous": { "program": "A.dll", "migration": {} } }""",
+        "previous.migration needs a \"program\"")]
+    [InlineData(
+        """{ "name": "a", "program": "A.dll", "previous": { "program": "A.dll", "allowedPause": 0 } }""",
+        "the allowed pause must be a second or more")]
     [InlineData("""{ "name": "a", "program": "A.dll", "arguments": [1] }""", "arguments[0] must be a text in quotes")]
     [InlineData("""{ "name": "a", "programm": "A.dll" }""", "services[0] has the unknown field \"programm\"")]
     [InlineData("""{ "name": "a" }""", "services[0] needs a \"program\" or a \"kind\"")]

@@ -1,0 +1,58 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Programs;
+
+/// <summary>Counts how much of one seed's deployment the client has tested.</summary>
+internal sealed class DeploymentTally(
+    SimWorld world, ProgramHost[] copies, Func<bool> isClientWorking, DeploymentCount initial)
+{
+    private bool _hasMigrated;
+
+    public DeploymentCount Count { get; private set; } = initial;
+
+    /// <summary>Finds out whether the client would see the end if no step had to wait.</summary>
+    /// <param name="plan">The plan, whose times count from now.</param>
+    /// <param name="startTime">The time that the client has not spent on waiting for the first start.</param>
+    public void Expect(DeploymentPlan plan, TimeSpan startTime)
+    {
+        if (plan.Steps.Count(step => step.Build == BuildAge.New) == copies.Length)
+            IfClientOutlasts(plan.Steps[copies.Length - 1], () => Count = Count with { OutlastsPlan = true });
+        if (plan.Steps[^1].Build == BuildAge.Previous)
+            IfClientOutlasts(plan.Steps[^1], () => Count = Count with { OutlastsPlannedRollback = true });
+
+        void IfClientOutlasts(DeploymentPlan.Step step, Action count)
+        {
+            var end = step.At + ProgramHost.RestartDelay - startTime;
+            world.After(end > TimeSpan.Zero ? end : TimeSpan.Zero, () =>
+            {
+                if (isClientWorking())
+                    count();
+            });
+        }
+    }
+
+    /// <summary>Notes the end of a step. Without a migration job, the first new copy migrates.</summary>
+    public void StepEnded(bool isLast)
+    {
+        _hasMigrated = true;
+        if (!isClientWorking())
+            return;
+        if (Array.TrueForAll(copies, copy => copy.Build == BuildAge.New))
+            Count = Count with { Finished = 1 };
+        if (isLast)
+            Count = Count with { RolledBack = Count.PlannedRollbacks };
+    }
+
+    public void Notice(ServedRequest request)
+    {
+        var host = request.Process.Host;
+        if (!copies.Contains(host) || request.IsProbe)
+            return;
+        Count = Count with { HasRequests = true };
+        if (!_hasMigrated || !request.IsServed)
+            return;
+        Count = host.Build == BuildAge.New
+            ? Count with { ServedByNew = Count.ServedByNew + 1 }
+            : Count with { ServedByPrevious = Count.ServedByPrevious + 1 };
+    }
+}
