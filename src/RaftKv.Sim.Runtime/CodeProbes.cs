@@ -60,12 +60,7 @@ public static class CodeProbes
             var il = method.Body.GetILProcessor();
             foreach (var (first, statement) in starts)
             {
-                // Jumps lead to the first instruction, so that one becomes the probe, and a copy follows it.
-                var moved = il.Create(OpCodes.Nop);
-                (moved.OpCode, moved.Operand) = (first.OpCode, first.Operand);
-                (first.OpCode, first.Operand) = (OpCodes.Ldc_I4, places.Count);
-                il.InsertAfter(first, moved);
-                il.InsertAfter(first, il.Create(OpCodes.Call, mark));
+                il.InsertOnEveryPath(first, il.Create(OpCodes.Ldc_I4, places.Count), il.Create(OpCodes.Call, mark));
                 places.Add($"{statement.Document.Url}:{statement.StartLine}");
             }
 

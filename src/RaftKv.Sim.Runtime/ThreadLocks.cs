@@ -44,10 +44,6 @@ internal static class ThreadLocks
             added.Add(il.Create(OpCodes.Ldloc, body.Variables[^1]));
         }
 
-        added.Add(il.Create(OpCodes.Call, monitor));
-        // Jumps may lead to the call, so it stays as the first instruction.
-        (call.OpCode, call.Operand) = (OpCodes.Nop, null);
-        foreach (var instruction in Enumerable.Reverse(added))
-            il.InsertAfter(call, instruction);
+        il.InsertOnEveryPath(call, added);
     }
 }

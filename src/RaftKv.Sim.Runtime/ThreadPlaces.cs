@@ -51,9 +51,10 @@ internal sealed class ThreadPlaces(ModuleDefinition module, TypeDefinition hooks
         var il = method.Body.GetILProcessor();
         var number = FirstNumberOf(method);
         foreach (var call in calls)
-            InsertBefore(il, call, number++);
+            il.InsertOnEveryPath(call, il.Create(OpCodes.Ldc_I4, number++), il.Create(OpCodes.Call, HookOf(call)));
         if (isCallback)
         {
+            // A loop that jumps to the first instruction does not start the callback again.
             var first = method.Body.Instructions[0];
             il.InsertBefore(first, il.Create(OpCodes.Ldc_I4, number));
             il.InsertBefore(first, il.Create(OpCodes.Call, _pass));
@@ -62,20 +63,8 @@ internal sealed class ThreadPlaces(ModuleDefinition module, TypeDefinition hooks
         method.Body.OptimizeMacros();
     }
 
-    /// <summary>Jumps may lead to the call or its prefix, so that instruction becomes the first of the place.</summary>
-    private void InsertBefore(ILProcessor il, Instruction call, int number)
-    {
-        var isPoll = IsIn(NamespaceOf(CalledType(call)!), Threading) && !ThreadSwitches.IsRelease(call);
-        var hook = isPoll ? _poll : _pass;
-        var first = call;
-        while (first.Previous?.OpCode.OpCodeType == OpCodeType.Prefix)
-            first = first.Previous;
-        var moved = il.Create(OpCodes.Nop);
-        (moved.OpCode, moved.Operand) = (first.OpCode, first.Operand);
-        (first.OpCode, first.Operand) = (OpCodes.Ldc_I4, number);
-        il.InsertAfter(first, moved);
-        il.InsertAfter(first, il.Create(OpCodes.Call, hook));
-    }
+    private MethodReference HookOf(Instruction call) =>
+        IsIn(NamespaceOf(CalledType(call)!), Threading) && !ThreadSwitches.IsRelease(call) ? _poll : _pass;
 
     private bool IsPlace(Instruction instruction) =>
         CalledType(instruction) is { } type && CalleeOf(type) == Callee.Shared

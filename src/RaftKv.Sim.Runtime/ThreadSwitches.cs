@@ -36,7 +36,7 @@ internal static class ThreadSwitches
             Mono.Cecil.Rocks.MethodBodyRocks.SimplifyMacros(method.Body);
             var il = method.Body.GetILProcessor();
             foreach (var place in places)
-                Insert(il, place, HookOf(place));
+                il.InsertOnEveryPath(place, il.Create(OpCodes.Call, HookOf(place)));
             Mono.Cecil.Rocks.MethodBodyRocks.OptimizeMacros(method.Body);
         }
 
@@ -53,24 +53,6 @@ internal static class ThreadSwitches
         && (name.StartsWith("Exit", StringComparison.Ordinal)
             || name.StartsWith("Release", StringComparison.Ordinal)
             || name == "Dispose");
-
-    /// <summary>
-    /// A jump to the place skips a call that stands before it. The compiler jumps over the code that creates and stores
-    /// a lambda, so only the first seed of a worker would make such a call. There, the place itself becomes the call.
-    /// </summary>
-    private static void Insert(ILProcessor il, Instruction place, MethodReference hook)
-    {
-        if (place.Previous?.OpCode != OpCodes.Stsfld)
-        {
-            il.InsertBefore(place, il.Create(OpCodes.Call, hook));
-            return;
-        }
-
-        var moved = il.Create(OpCodes.Nop);
-        (moved.OpCode, moved.Operand) = (place.OpCode, place.Operand);
-        (place.OpCode, place.Operand) = (OpCodes.Call, hook);
-        il.InsertAfter(place, moved);
-    }
 
     private static bool IsPlace(Instruction instruction) =>
         instruction.OpCode == OpCodes.Volatile
