@@ -28,6 +28,9 @@ internal sealed class ConnectAttempt(NetworkFabric fabric, SimNetwork client, st
 
     public TimeSpan Timeout { get; init; } = fabric.Options.ConnectTimeout;
 
+    /// <inheritdoc cref="SimConnection.ClientPort"/>
+    public ushort? ClientPort { get; init; }
+
     private Scheduler Scheduler => fabric.Scheduler;
 
     public ValueTask<ConnectResult> StartAsync(CancellationToken cancellationToken)
@@ -92,7 +95,7 @@ internal sealed class ConnectAttempt(NetworkFabric fabric, SimNetwork client, st
         if (!_there!.Refuses && fabric.ListenerAt(address) is { } listener)
         {
             _listener = listener;
-            (_clientEnd, _serverEnd) = SimConnection.Pair(fabric, client, listener.Owner, address);
+            (_clientEnd, _serverEnd) = SimConnection.Pair(fabric, client, listener.Owner, address, ClientPort);
             _serverEnd.Open(answerTicks);
             Scheduler.Enqueue(new Work(listener.Owner.Loop, this, null, (long)Step.Accept));
             Scheduler.At(answerTicks, client.Loop, this, (long)Step.Established);

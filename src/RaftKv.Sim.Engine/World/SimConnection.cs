@@ -42,6 +42,9 @@ internal sealed partial class SimConnection : SimEvent, IConnection
 
     public string RemoteAddress { get; }
 
+    /// <summary>At the accepting end, the port of the peer; null: it has none.</summary>
+    public ushort? ClientPort { get; private init; }
+
     /// <summary>The sending and the receiving host of arriving packets, as text.</summary>
     public (string From, string To) Route => ($"{_peer._owner}", $"{_owner}");
 
@@ -68,12 +71,12 @@ internal sealed partial class SimConnection : SimEvent, IConnection
 
     /// <summary>Creates both ends of a connection. Neither is open yet.</summary>
     public static (SimConnection Client, SimConnection Server) Pair(
-        NetworkFabric fabric, SimNetwork client, SimNetwork server, string serverAddress)
+        NetworkFabric fabric, SimNetwork client, SimNetwork server, string serverAddress, ushort? clientPort)
     {
         var there = fabric.Link(client.Loop.Index, server.Loop.Index);
         var back = fabric.Link(server.Loop.Index, client.Loop.Index);
         var clientEnd = new SimConnection(fabric, client, there, serverAddress);
-        var serverEnd = new SimConnection(fabric, server, back, client.Loop.Name);
+        var serverEnd = new SimConnection(fabric, server, back, client.Loop.Name) { ClientPort = clientPort };
         clientEnd._peer = serverEnd;
         serverEnd._peer = clientEnd;
         if (fabric.Options.IsLikeLinux)

@@ -15,12 +15,16 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     private const int Synchronous = 0x100;
     private const int AccessMode = 0x3;
 
+    /// <summary>A file is one array of whole sectors.</summary>
+    private const long LargestFile = (1L << 31) - SimFile.SectorBytes;
+
     /// <summary>A process that is about to end may still finish the flushes that it has queued.</summary>
     private const int MostFlushesAfterFailure = 10;
 
     private readonly Dictionary<nint, OpenFile> _open = [];
     private readonly Dictionary<nint, Queue<string>> _listings = [];
     private readonly HashSet<nint> _folders = [];
+    private readonly FileChanges _changes = new(process, tree);
     private int? _flushesAfterFailure;
 
     public FileTree Tree { get; } = tree;
@@ -29,7 +33,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     public string WorkingFolder { get; set; } = process.Host.Code.Folder;
 
     /// <summary>The watchers of folders, by their descriptors.</summary>
-    public Dictionary<nint, FileWatcher> Watchers { get; } = [];
+    public Dictionary<nint, FileWatcher> Watchers => _changes.Watchers;
 
     private DiskFaults Faults => Tree.Volume.Faults;
 
@@ -62,7 +66,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             if (ChangeNames() < 0)
                 return -1;
             file = Tree.Create(name);
-            Notify(name, FileWatcher.Created);
+            _changes.NameChanged(name, FileWatcher.Created);
         }
         else if ((flags & (Create | Exclusive)) == (Create | Exclusive))
         {
@@ -73,13 +77,18 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             return Fail(SystemError.ReadOnly);
         }
 
-        if ((flags & Truncate) != 0 && file.Length > 0)
-            file.SetLength(0);
-        return Add(new OpenFile(file, Tree.AttributesOf(file), (flags & Synchronous) != 0)
+        var opened = new OpenFile(file, Tree.AttributesOf(file), (flags & Synchronous) != 0)
         {
             IsReadOnly = (flags & AccessMode) == 0,
             IsWriteOnly = (flags & AccessMode) == 1,
-        });
+        };
+        if ((flags & Truncate) != 0 && file.Length > 0)
+        {
+            file.SetLength(0);
+            _changes.ContentChanged(opened);
+        }
+
+        return Add(opened);
     }
 
     /// <summary>Opens a folder, which can then be flushed.</summary>
@@ -135,6 +144,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         }
 
         Hang();
+        if (offset + data.Length > LargestFile)
+            return TooLarge();
         if (SetLengthProblem(file, offset + data.Length) is { } problem)
             return Fail(problem);
         if (Faults.NextWriteFails)
@@ -146,7 +157,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
 
         RunValues.Record(process, "writes", data);
         file.File.Write(offset, data);
-        Touch(file);
+        _changes.ContentChanged(file);
         return file.IsSynchronous && Flush(file) < 0 ? -1 : data.Length;
     }
 
@@ -155,10 +166,12 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         process.ThrowIfEnded();
         if (file.IsReadOnly)
             return SystemError.Set(SystemError.InvalidArgument);
+        if (length > LargestFile)
+            return TooLarge();
         if (SetLengthProblem(file, length) is { } problem)
             return Fail(problem);
         file.File.SetLength(length);
-        Touch(file);
+        _changes.ContentChanged(file);
         return 0;
     }
 
@@ -216,7 +229,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         if (ChangeNames() < 0)
             return -1;
         Tree.Delete(name);
-        Notify(name, FileWatcher.Deleted);
+        _changes.NameChanged(name, FileWatcher.Deleted);
         return 0;
     }
 
@@ -238,8 +251,8 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
             return -1;
         var ofFolder = Tree.Find(from) is null ? FileWatcher.OfFolder : 0;
         Tree.Rename(from, to);
-        Notify(from, FileWatcher.MovedFrom | ofFolder);
-        Notify(to, FileWatcher.MovedTo | ofFolder);
+        _changes.NameChanged(from, FileWatcher.MovedFrom | ofFolder);
+        _changes.NameChanged(to, FileWatcher.MovedTo | ofFolder);
         return 0;
     }
 
@@ -252,7 +265,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         if (ChangeNames() < 0)
             return -1;
         Tree.CreateFolder(name);
-        Notify(name, FileWatcher.Created | FileWatcher.OfFolder);
+        _changes.NameChanged(name, FileWatcher.Created | FileWatcher.OfFolder);
         return 0;
     }
 
@@ -261,12 +274,14 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         Tree.Adopt(name);
         if (!Tree.IsFolder(name))
             return NoFolder(name);
+        if (name == "/")
+            return SystemError.Set(SystemError.Busy);
         if (Tree.List(name).Any())
             return SystemError.Set(SystemError.NotEmpty);
         if (ChangeNames() < 0)
             return -1;
         Tree.DeleteFolder(name);
-        Notify(name, FileWatcher.Deleted | FileWatcher.OfFolder);
+        _changes.NameChanged(name, FileWatcher.Deleted | FileWatcher.OfFolder);
         return 0;
     }
 
@@ -283,19 +298,13 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         if (Behaviours.Current.ShufflesListings)
             names = names.OrderBy(_ => process.Entropy.Choose("order", int.MaxValue));
         var handle = process.NextDescriptor();
-        _listings.Add(handle, new Queue<string>(names));
+        _listings.Add(handle, new Queue<string>(["./", "../", .. names]));
         return handle;
     }
 
     public Queue<string>? Listing(nint handle) => _listings.GetValueOrDefault(handle);
 
     public bool CloseListing(nint handle) => _listings.Remove(handle);
-
-    public void Touch(OpenFile file)
-    {
-        file.Attributes.ChangedTicks = process.Clock.GetUtcNow().Ticks - DateTime.UnixEpoch.Ticks;
-        Notify(file.File.Name, FileWatcher.Modified);
-    }
 
     /// <summary>The disk has no hard links. .NET copies the file then, as on other such file systems.</summary>
     public int Link(string from, string to)
@@ -325,16 +334,16 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         return Tree.IsFolder(from) && Tree.IsFolder(to) && DeleteFolder(to) < 0 ? -1 : null;
     }
 
+    private static int TooLarge()
+    {
+        Unsupported.Note("files of 2 GiB or more", "Let a setting make the file smaller in tests.");
+        return SystemError.Set(SystemError.FileTooLarge);
+    }
+
     private int Missing(string name) => SystemError.Set(Tree.ErrorOfMissing(name));
 
     private int NoFolder(string name) =>
         Tree.Find(name) is null ? Missing(name) : SystemError.Set(SystemError.NotADirectory);
-
-    private void Notify(string name, uint change)
-    {
-        foreach (var watcher in Watchers.Values)
-            watcher.Notice(name, change);
-    }
 
     private nint Add(OpenFile file)
     {

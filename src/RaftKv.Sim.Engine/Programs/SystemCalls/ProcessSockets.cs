@@ -1,4 +1,5 @@
 using RaftKv.Platform;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
 
@@ -9,7 +10,9 @@ internal sealed class ProcessSockets(ProgramProcess process)
 
     private readonly Dictionary<nint, ProgramSocket> _open = [];
     private readonly Dictionary<(ushort Port, bool IsLocal), IDisposable> _ports = [];
-    private ushort _nextPort = FirstEphemeralPort;
+
+    /// <summary>Goes on after a restart, because a peer may still have a connection from an earlier port.</summary>
+    private ushort _nextPort = process.Host.Processes is [.., var last] ? last.Sockets._nextPort : FirstEphemeralPort;
 
     private uint OwnAddress => Endpoint.AddressOf(process.Host.Node.Index);
 
@@ -29,9 +32,16 @@ internal sealed class ProcessSockets(ProgramProcess process)
         if (!_open.Remove(descriptor, out var socket))
             return false;
         socket.Close();
-        if (socket.IsListening)
-            OpenOrClose(socket.Local.Port);
+        StopListening(socket);
         return true;
+    }
+
+    public void StopListening(ProgramSocket socket)
+    {
+        if (!socket.IsListening)
+            return;
+        socket.StopListening();
+        OpenOrClose(socket.Local.Port);
     }
 
     public int Bind(ProgramSocket socket, Endpoint local)
@@ -122,7 +132,8 @@ internal sealed class ProcessSockets(ProgramProcess process)
             ? (Endpoint.Loopback, Endpoint.Loopback)
             : (OwnAddress, Endpoint.AddressOf(peer.Index));
         socket.Options.Inherit(listener.Options);
-        socket.Adopt(connection, new Endpoint(own, port), new Endpoint(other, NextPort()));
+        var peerPort = ((SimConnection)connection).ClientPort ?? NextPort();
+        socket.Adopt(connection, new Endpoint(own, port), new Endpoint(other, peerPort));
         listener.AddPending(socket);
     }
 

@@ -61,8 +61,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     public int Available => _received.Count;
     public bool IsReadable => _received.Count > 0 || _isEnded || Pending.Count > 0 || HasFailed;
     public bool IsWritable => (IsConnected && !_isFull) || HasFailed;
-
-    private bool HasFailed => Error is not SocketError.None and not SocketError.InProgress;
+    public bool HasFailed => Error is not SocketError.None and not SocketError.InProgress;
 
     /// <summary>The watch that wants to know about this connection; null: none does.</summary>
     private StartWatch? DatabaseWatch => LeadsToDatabase ? process.Start : null;
@@ -75,6 +74,8 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     private int SendBufferBytes => Options.SendBufferBytes ?? process.Host.World.Network.Options.SendBufferBytes;
 
     public void Listen() => IsListening = true;
+
+    public void StopListening() => IsListening = false;
 
     /// <summary>Lets the present <see cref="Options"/> take effect.</summary>
     public void ApplyOptions()
@@ -203,6 +204,15 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
         Changed(SocketSignal.Read | SocketSignal.ReadClose);
     }
 
+    /// <summary>Resets the connection, or gives up the attempt to connect. Blocked calls return.</summary>
+    public void Abort()
+    {
+        _isClosed = true;
+        _connection?.Tcp?.AbortsOnClose = true;
+        _connection?.Dispose();
+        End(CloseCause.Reset);
+    }
+
     public void Close()
     {
         Signal = null;
@@ -260,11 +270,9 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
     void IConnectionHandler.Received(ReadOnlySpan<byte> bytes)
     {
         // After a shutdown in both directions, Linux answers data with a reset.
-        if (!bytes.IsEmpty && _isEnded && _hasFinished && _connection!.Tcp is { } tcp)
+        if (!bytes.IsEmpty && _isEnded && _hasFinished && _connection!.Tcp is not null)
         {
-            tcp.AbortsOnClose = true;
-            _connection.Dispose();
-            End(CloseCause.Reset);
+            Abort();
             return;
         }
 
@@ -322,6 +330,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             var attempt = new ConnectAttempt(process.Host.World.Network, (SimNetwork)process.Network, address)
             {
                 Timeout = TimeSpan.FromSeconds(1 << (number - 1)),
+                ClientPort = Local.Port,
             };
             var result = await attempt.StartAsync(CancellationToken.None);
             if (result.Connection is not null || result.IsRefused || _isClosed || number == ConnectAttempts)

@@ -4,11 +4,13 @@ namespace RaftKv.Sim.Programs;
 internal static unsafe class SocketCalls
 {
     private const int Stream = 1;
+    private const int Tcp = 6;
     private const int Udp = 17;
     private const int Unix = 1;
     private const int InterNetwork = 2;
     private const int InterNetwork6 = 23;
     private const int Peek = 2;
+    private const short PollError = 8;
 
     private static ProcessSockets Sockets => ProgramProcess.Current.Sockets;
 
@@ -23,6 +25,8 @@ internal static unsafe class SocketCalls
             Unsupported.Note("Unix sockets", "Use TCP on localhost.");
         if (family is not (InterNetwork or InterNetwork6) || type != Stream)
             return SocketError.NotSupported;
+        if (protocol is not (0 or Tcp))
+            return SocketError.UnknownProtocol;
         *descriptor = Sockets.Add(new ProgramSocket(ProgramProcess.Current, family == InterNetwork6));
         return SocketError.None;
     }
@@ -48,7 +52,9 @@ internal static unsafe class SocketCalls
         if (Sockets.Find(descriptor) is not { } socket)
             return SocketError.BadDescriptor;
         if (socket.IsBlocking)
-            socket.WaitUntil(() => socket.Pending.Count > 0 || Sockets.Find(descriptor) is null, -1);
+            socket.WaitUntil(() => socket.Pending.Count > 0 || !socket.IsListening, -1);
+        if (!socket.IsListening)
+            return SocketError.InvalidArgument;
         if (!socket.Pending.TryDequeue(out var connection))
             return SocketError.TryAgain;
         *length = connection.Remote.Write(new Span<byte>(address, *length), connection.IsVersion6);
@@ -147,6 +153,8 @@ internal static unsafe class SocketCalls
                     continue;
                 events[i].Triggered = (short)((socket.IsReadable ? 1 : 0) | (socket.IsWritable ? 4 : 0));
                 events[i].Triggered &= events[i].Events;
+                if (socket.HasFailed)
+                    events[i].Triggered |= PollError;
                 if (events[i].Triggered != 0)
                     ++*triggered;
             }
@@ -162,6 +170,8 @@ internal static unsafe class SocketCalls
         using var outside = HookTable.Leave();
         if (Sockets.Find(descriptor) is not { } socket)
             return SocketError.BadDescriptor;
+        if (socket.IsListening)
+            return how == 1 ? SocketError.None : Disconnect(descriptor);
         if (!socket.IsConnected)
             return SocketError.NotConnected;
         if (how != 0)
@@ -171,7 +181,16 @@ internal static unsafe class SocketCalls
         return SocketError.None;
     }
 
-    public static int Disconnect(nint descriptor) => Shutdown(descriptor, 2);
+    /// <summary>Ends the blocked calls of a socket. .NET repeats this in <c>Dispose</c> until they return.</summary>
+    public static int Disconnect(nint descriptor)
+    {
+        using var outside = HookTable.Leave();
+        if (Sockets.Find(descriptor) is not { } socket)
+            return SocketError.BadDescriptor;
+        Sockets.StopListening(socket);
+        socket.Abort();
+        return SocketError.None;
+    }
 
     public static int TryChangeSocketEventRegistration(nint port, nint descriptor, int current, int wanted, nint index)
     {

@@ -16,5 +16,6 @@ internal static class SocketError
     public const int NotConnected = 0x10038;
     public const int NotSupported = 0x1003D;
     public const int BrokenPipe = 0x10043;
+    public const int UnknownProtocol = 0x10045;
     public const int TimedOut = 0x1004D;
 }

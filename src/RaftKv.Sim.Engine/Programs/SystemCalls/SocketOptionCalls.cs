@@ -3,6 +3,8 @@ namespace RaftKv.Sim.Programs;
 /// <summary>Answers system calls on the options and addresses of sockets.</summary>
 internal static unsafe class SocketOptionCalls
 {
+    private const int CloseOnExec = 1;
+
     private static ProcessSockets Sockets => ProgramProcess.Current.Sockets;
 
     public static int GetSockName(nint descriptor, byte* address, int* length) =>
@@ -47,7 +49,8 @@ internal static unsafe class SocketOptionCalls
         return 0;
     }
 
-    public static int FcntlGetFD(nint descriptor) => 0;
+    /// <summary>Without this flag, .NET would not end the blocked calls of a socket that it disposes.</summary>
+    public static int FcntlGetFD(nint descriptor) => CloseOnExec;
 
     public static int FcntlSetFD(nint descriptor, int flags) => 0;
 
@@ -114,8 +117,10 @@ internal static unsafe class SocketOptionCalls
 
     private static int Set(nint descriptor, SocketOptions.Key key, byte* value, int length)
     {
-        if (length < sizeof(int) || WithOptions(descriptor) is not { } socket)
+        if (WithOptions(descriptor) is not { } socket)
             return SocketError.None;
+        if (length < sizeof(int))
+            return SocketOptions.NeedsInteger(key) ? SocketError.InvalidArgument : SocketError.None;
         var error = socket.Options.Set(key, *(int*)value);
         socket.ApplyOptions();
         return error;

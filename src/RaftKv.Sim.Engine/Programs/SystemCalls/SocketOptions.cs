@@ -52,6 +52,10 @@ internal sealed class SocketOptions
         _ => new(~level, name), // has no effect, and only keeps its value
     };
 
+    /// <summary>Whether Linux refuses a shorter value.</summary>
+    public static bool NeedsInteger(Key key) =>
+        key == _keepAlive || key == _noDelay || (key.Level != OfIp && _defaults.ContainsKey(key));
+
     public int Get(Key key) => _values.TryGetValue(key, out var value) ? value : _defaults.GetValueOrDefault(key);
 
     /// <returns>An error of <see cref="SocketError"/>.</returns>

@@ -10,13 +10,16 @@ internal static partial class SystemError
     public const int BadDescriptor = 9;
     public const int TryAgain = 11;
     public const int AccessDenied = 13;
+    public const int Busy = 16;
     public const int Exists = 17;
     public const int NotADirectory = 20;
     public const int IsADirectory = 21;
     public const int InvalidArgument = 22;
     public const int InputOutput = 5;
+    public const int FileTooLarge = 27;
     public const int NoSpace = 28;
     public const int ReadOnly = 30;
+    public const int NameTooLong = 36;
     public const int NotEmpty = 39;
 
     /// <summary>Sets the error of the current thread.</summary>
