@@ -12,8 +12,12 @@ internal static class Serializers
     public static string WithMessagePack() =>
         MessagePackSerializer.Deserialize<Order>(MessagePackSerializer.Serialize(_order)).Item;
 
-    public static string WithNewtonsoft() =>
-        JsonConvert.DeserializeObject<Order>(JsonConvert.SerializeObject(_order))!.Item;
+    public static string WithNewtonsoft()
+    {
+        var typed = JsonConvert.DeserializeObject<Order>(JsonConvert.SerializeObject(_order));
+        dynamic untyped = JsonConvert.DeserializeObject(JsonConvert.SerializeObject(typed))!;
+        return (string)untyped.Item;
+    }
 
     public static string WithProtobuf() => ProtoBuf.Serializer.DeepClone(_order).Item;
 

@@ -11,7 +11,10 @@ namespace RaftKv.Sim.Programs;
 /// of events, providers and switches. The locks under which the framework calls them are listed, too, because a
 /// process may die inside a callback.
 /// </summary>
-/// <remarks>The fields are private. One that a version of .NET lacks is skipped.</remarks>
+/// <remarks>
+/// A cache that the framework fills by calling the program belongs here, too. If it were shared, only a worker's first
+/// seed would run that code. The fields are private. One that a version of .NET lacks is skipped.
+/// </remarks>
 internal static class FrameworkFields
 {
     private const BindingFlags Static = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
@@ -22,6 +25,7 @@ internal static class FrameworkFields
     /// <summary>Types, each with its static fields. Without names, all of them count.</summary>
     private static readonly (string Type, string Fields)[] _holders =
     [
+        ("Microsoft.CSharp.RuntimeBinder.BinderEquivalence, Microsoft.CSharp", ""),
         ("System.AppContext", "s_dataStore s_switches UnhandledException FirstChanceException"),
         ("System.ComponentModel.LicenseManager, System.ComponentModel.TypeConverter", "s_context"),
         ("System.ComponentModel.ReflectTypeDescriptionProvider, System.ComponentModel.TypeConverter", "s_editorTables"),
