@@ -29,7 +29,8 @@ internal static partial class Contrast
         return
         [
             .. After(finder.Failure, fromEvent, end)
-                .Where(line => line.Kind != TraceKind.Disk && !finder.Failure.Vocabulary.IsRoutine(line))
+                .Where(line => line.Kind is not (TraceKind.Disk or TraceKind.Switch))
+                .Where(line => !finder.Failure.Vocabulary.IsRoutine(line))
                 .DistinctBy(Feature)
                 .Select(line => (line, passing.Count(features => features.Contains(Feature(line)))
                     / (double)passing.Length))

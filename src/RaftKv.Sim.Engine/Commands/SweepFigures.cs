@@ -121,7 +121,7 @@ internal static class SweepFigures
     {
         if (count > 1)
             return $"{Number(count)} {plural}";
-        var hasLongEnding = plural.EndsWith("shes", StringComparison.Ordinal)
+        var hasLongEnding = plural.EndsWith("hes", StringComparison.Ordinal)
             || plural.EndsWith("sses", StringComparison.Ordinal);
         return $"1 {plural[..^(hasLongEnding ? 2 : 1)]}";
     }

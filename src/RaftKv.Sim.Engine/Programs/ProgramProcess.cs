@@ -228,6 +228,7 @@ internal sealed class ProgramProcess
     public void Block(Waiter waiter)
     {
         var thread = Threads.Current;
+        ProgramWatchdog.Current.Check(this, thread.Cpu);
         thread.Waiter = waiter;
         if (waiter.Reason != WaitReason.Processor)
             thread.Burst.Reset();
@@ -241,6 +242,7 @@ internal sealed class ProgramProcess
         _blocked.Remove(waiter.Carrier);
         Initializers.SetVisible(thread, true);
         thread.Waiter = null;
+        thread.Cpu.AfterWait(waiter.Reason, Scheduler.NowTicks - waiter.SinceTicks);
         Threads.Current = thread;
         MakeCurrent();
         ThrowIfEnded();
@@ -265,11 +267,7 @@ internal sealed class ProgramProcess
             return;
         // Code that catches every exception and tries again would never end. Give up on its thread.
         if (++_deaths > 10_000)
-        {
-            Carriers.Leave();
-            Thread.Sleep(Timeout.Infinite);
-        }
-
+            Carriers.Abandon();
         throw new ProcessEndedException();
     }
 
@@ -294,6 +292,9 @@ internal sealed class ProgramProcess
     /// <summary>Ends the code that is still blocked, after the process has ended and the world has run.</summary>
     public void Unwind()
     {
+        // More threads may be in an endless loop, and this worker runs no further seed.
+        if (ProgramWatchdog.Current.HasStoppedSeed)
+            return;
         while (_blocked.Count > 0)
             Carriers.Finish(_blocked[^1]);
     }
@@ -321,7 +322,11 @@ internal sealed class ProgramProcess
 
     private void RunItem(object? item)
     {
+        var loop = Behaviours.Current.LimitsPool ? ParallelLoop.Of(this, item) : null;
+        if (loop?.TryBegin(item!) == false)
+            return;
         Run(_runItemInside, item);
+        loop?.End();
         Preemption?.AfterItem();
     }
 

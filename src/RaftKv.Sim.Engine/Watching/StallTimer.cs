@@ -10,8 +10,8 @@ namespace RaftKv.Sim;
 internal sealed class StallTimer
 {
     public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    public static readonly TimeSpan CpuAfterSignal = TimeSpan.FromSeconds(5);
 
-    private static readonly TimeSpan _cpuAfterSignal = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _waitAfterSignal = TimeSpan.FromSeconds(10);
 
     private long? _progress;
@@ -22,11 +22,14 @@ internal sealed class StallTimer
     /// <summary>The CPU time of the run since its last progress.</summary>
     public TimeSpan Cpu { get; private set; }
 
+    /// <summary>The CPU time between the last two polls, with or without progress.</summary>
+    public TimeSpan LastCpu { get; private set; }
+
     /// <summary>The time of the polls since the last progress.</summary>
     public TimeSpan Waited { get; private set; }
 
     /// <summary>Whether a command that has got a signal should wait no longer.</summary>
-    public bool OutlastsSignal => Cpu >= _cpuAfterSignal || Waited - _waitedForCompiler >= _waitAfterSignal;
+    public bool OutlastsSignal => Cpu >= CpuAfterSignal || Waited - _waitedForCompiler >= _waitAfterSignal;
 
     /// <summary>Call this after each <see cref="PollInterval"/>.</summary>
     /// <param name="progress">A number that changes while the run advances.</param>
@@ -48,6 +51,7 @@ internal sealed class StallTimer
     {
         var share = (processCpu - _processCpu) / Math.Max(runs, 1);
         _processCpu = processCpu;
+        LastCpu = TimeSpan.FromTicks(Math.Clamp(share.Ticks, 0, PollInterval.Ticks));
         if (progress != _progress)
         {
             Restart();
@@ -55,7 +59,7 @@ internal sealed class StallTimer
             return;
         }
 
-        Cpu += TimeSpan.FromTicks(Math.Clamp(share.Ticks, 0, PollInterval.Ticks));
+        Cpu += LastCpu;
         Waited += PollInterval;
     }
 

@@ -2,7 +2,7 @@ using System.Text.Json;
 
 namespace RaftKv.Sim.World;
 
-/// <summary>The kinds of faults that the summary of a sweep counts. Every scenario can have them.</summary>
+/// <summary>The kinds of faults that the summary of a sweep counts.</summary>
 internal enum CountedFault
 {
     Crashes,
@@ -12,6 +12,7 @@ internal enum CountedFault
     LostMessages,
     DiskErrors,
     ClockChanges,
+    ThreadSwitches,
 }
 
 /// <summary>Counts the faults that have struck a world.</summary>

@@ -82,4 +82,7 @@ internal enum TraceKind
 
     /// <summary>A request to a program has ended with an exception. The line is not in the hash.</summary>
     Exception = 43,
+
+    /// <summary>The fault <c>threads</c> has stopped a thread of a program. The line is not in the hash.</summary>
+    Switch = 44,
 }

@@ -75,6 +75,18 @@ internal static class Bugs
         return () => !seen.ContainsKey(1) && (seen[1] = true);
     });
 
+    /// <summary>One branch of the argument jumps straight to the call of the collection.</summary>
+    public static Task<bool> ConditionalArgumentAsync() => RaceAsync(() =>
+    {
+        var stock = new ConcurrentDictionary<int, int> { [1] = 1 };
+        return () =>
+        {
+            var left = stock[1];
+            stock[1] = left == 0 ? 0 : left - 1;
+            return left > 0;
+        };
+    });
+
     public static Task<bool> FactoryAsync() => RaceAsync(() =>
     {
         var seen = new ConcurrentDictionary<int, bool>();

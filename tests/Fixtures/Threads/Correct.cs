@@ -88,6 +88,33 @@ internal static class Correct
         return threads.Count <= 32;
     }
 
+    public static bool BlockingLoopTakesFewThreads()
+    {
+        var counts = new int[1000];
+        var open = 0;
+        Parallel.ForEach(Enumerable.Range(0, counts.Length), item =>
+        {
+            counts[item] = Interlocked.Increment(ref open);
+            Thread.Sleep(2);
+            Interlocked.Decrement(ref open);
+        });
+        return counts.Max() is >= 4 and <= 21;
+    }
+
+    public static void BlockedLoopGrows()
+    {
+        using var barrier = new Barrier(12);
+        Parallel.For(0, barrier.ParticipantCount, _ => barrier.SignalAndWait());
+    }
+
+    /// <summary>Neither inner loops nor continuations wait for the pool's starvation time.</summary>
+    public static bool BlockedLoopLeavesRoom()
+    {
+        var watch = Stopwatch.StartNew();
+        Parallel.For(0, 10, _ => Parallel.For(0, 10, _ => Task.Run(() => Task.Delay(1)).Wait()));
+        return watch.ElapsedMilliseconds < 400;
+    }
+
     /// <summary>The workers occupy the pool until the last has begun.</summary>
     public static void StarvedPoolGrows()
     {
@@ -185,6 +212,13 @@ internal static class Correct
             return seen.GetOrAdd(1, _ => new Lazy<bool>(() => hasCreated = true)).Value && hasCreated;
         };
     });
+
+    public static bool NewFilesHaveTheTimeOfTheirHost()
+    {
+        Thread.Sleep(TimeSpan.FromSeconds(30));
+        string[] paths = [Directory.CreateTempSubdirectory().FullName, Path.GetTempFileName(), Path.GetTempPath()];
+        return paths.All(path => (DateTime.UtcNow - File.GetLastWriteTimeUtc(path)).Duration().TotalSeconds < 1);
+    }
 
     public static void DropsException()
     {

@@ -20,6 +20,8 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("MonitorMembers")]
     [InlineData("HandleMembers")]
     [InlineData("Initializers")]
+    [InlineData("FileMembers")]
+    [InlineData("SocketMembers")]
     public async Task Calls_have_the_results_of_the_real_runtime(string calls)
     {
         var start = new ProcessStartInfo("dotnet", [_program, calls, "Print"]) { RedirectStandardOutput = true };
@@ -73,6 +75,7 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("LockAcrossAwaitAsync", FaultKinds.Threads)]
     [InlineData("ReadThenWriteLockAsync", FaultKinds.Threads)]
     [InlineData("DictionaryInterfaceAsync", FaultKinds.Threads)]
+    [InlineData("ConditionalArgumentAsync", FaultKinds.Threads)]
     [InlineData("FactoryAsync", FaultKinds.Threads)]
     [InlineData("CacheAsync", FaultKinds.Threads)]
     [InlineData("ChannelAsync", FaultKinds.Threads)]
@@ -93,6 +96,10 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("PollsClock", 2)]
     [InlineData("ComputesUntilCancelled", 4)]
     [InlineData("LongLoopTakesFewThreads", 4)]
+    [InlineData("BlockingLoopTakesFewThreads", 2)]
+    [InlineData("BlockedLoopGrows", 2)]
+    [InlineData("BlockedLoopLeavesRoom", 2)]
+    [InlineData("NewFilesHaveTheTimeOfTheirHost", 1)]
     [InlineData("ChecksTokenOften", 1)]
     [InlineData("EndsWhilePollingUnderLock", 3)]
     [InlineData("YieldingThreadsLeaveRoom", 1)]
@@ -116,9 +123,53 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     }
 
     [ProgramFact]
-    public void A_seed_repeats_although_only_its_first_run_creates_a_converter()
+    public void The_trace_of_a_race_shows_where_its_thread_was_switched()
     {
-        var options = Client("Converters Serializes", FaultKinds.Threads);
+        var options = Client("Bugs ConditionalArgumentAsync", FaultKinds.Threads);
+
+        var failure = workers.Trace(options, seeds: 50).First(result => result.Violation is not null);
+
+        var switches = failure.Lines(TraceKind.Switch).ToList();
+        Assert.Matches(@"lets others run .*ConditionalArgumentAsync.*Bugs.cs:line \d+", string.Join('\n', switches));
+        Assert.Equal(switches.Count, failure.Faults["threadSwitches"]);
+        Assert.Equal(failure.TraceHash, workers.Run(options, failure.Seed).Single().TraceHash);
+    }
+
+    [ProgramTheory]
+    [InlineData("ChecksToken")]
+    [InlineData("Logs")]
+    [InlineData("SharesLock")]
+    public void An_endless_loop_reaches_the_CPU_limit_although_it_pauses(string name)
+    {
+        var options = Client($"Loops {name}", FaultKinds.None) with { CpuLimit = TimeSpan.FromSeconds(1) };
+
+        var result = workers.Run(options, 1).Single();
+
+        Assert.Equal(SeedVerdict.Undecided, result.Verdict);
+        Assert.Matches($"^code on client .* for 1 s.*\n   at RaftKv.Threads.Loops.<?{name}", result.Violation);
+    }
+
+    [ProgramTheory]
+    [InlineData("RestsBetweenJobs")]
+    [InlineData("OutlivesProcess")]
+    public void A_loop_passes_if_it_really_waits_or_its_process_ends(string name)
+    {
+        var options = Client($"Loops {name}", FaultKinds.None) with { CpuLimit = TimeSpan.FromSeconds(1) };
+
+        Assert.Null(workers.Run(options, 1).Single().Violation);
+    }
+
+    [ProgramFact]
+    public void A_file_that_is_too_large_is_named_as_a_limit_of_the_simulator() => Assert.Matches(
+        "does not support files of 2 GiB",
+        workers.Run(Client("FileMembers GrowsTo3GiB", FaultKinds.None), 1).Single().Violation);
+
+    [ProgramTheory]
+    [InlineData("Converters Serializes")]
+    [InlineData("Dynamics ReadsMember")]
+    public void A_seed_repeats_although_the_framework_caches_what_its_code_returns(string program)
+    {
+        var options = Client(program, FaultKinds.Threads);
         var seed = Seeds(100).First(each => options.ScheduleOf(each).Settings.Faults.SwitchesThreads);
 
         var runs = workers.Run(options, seed, seed).ToArray();

@@ -69,13 +69,11 @@ internal sealed class Carriers : ICarriers
         Leave();
     }
 
-    /// <summary>Hands over for the last time.</summary>
-    public void Leave()
+    /// <summary>Gives up the current thread, whose code does not end. It never returns.</summary>
+    public void Abandon()
     {
-        if (_scheduler!.IsRunning)
-            HandOver();
-        else
-            _driver!.Resume();
+        Leave();
+        Thread.Sleep(Timeout.Infinite);
     }
 
     /// <summary>Lets a blocked thread end its work after the world has run, and waits for it.</summary>
@@ -107,6 +105,15 @@ internal sealed class Carriers : ICarriers
         _exiting = null;
         _switches++;
         _scheduler!.Adopt();
+    }
+
+    /// <summary>Hands over for the last time.</summary>
+    private void Leave()
+    {
+        if (_scheduler!.IsRunning)
+            HandOver();
+        else
+            _driver!.Resume();
     }
 
     private void HandOver() => TakeIdle().Resume();

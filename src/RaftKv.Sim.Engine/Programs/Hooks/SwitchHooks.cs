@@ -12,7 +12,9 @@ internal static class SwitchHooks
     public static void ThreadGivesWay()
     {
         CountPoll();
-        ProgramProcess.Current.Preemption?.AtLock();
+        var process = ProgramProcess.Current;
+        process.Threads.Current.Cpu.NoteProgramCode();
+        process.Preemption?.AtLock();
     }
 
     /// <summary>
@@ -31,8 +33,10 @@ internal static class SwitchHooks
     /// <summary>Called at the <see cref="Runtime.ThreadPlaces"/>.</summary>
     public static void ThreadPasses(int place)
     {
+        var process = ProgramProcess.Current;
+        process.Threads.Current.Cpu.NoteProgramCode();
         if (Behaviours.Current.SwitchesAtPlaces)
-            ProgramProcess.Current.Preemption?.AtPlace(place);
+            process.Preemption?.AtPlace(place);
     }
 
     /// <summary>The same for a call into <c>System.Threading</c>, which a loop may repeat until others act.</summary>

@@ -79,8 +79,7 @@ internal sealed unsafe class SqliteMutexes(ProgramProcess process)
         catch (ProcessEndedException) when (_held.ContainsKey(mutex))
         {
             // This call can neither fail nor go on beside the owner. Give up on the thread.
-            ProgramProcess.Carriers.Leave();
-            Thread.Sleep(Timeout.Infinite);
+            ProgramProcess.Carriers.Abandon();
         }
         catch (ProcessEndedException)
         {

@@ -19,6 +19,10 @@ internal sealed class CpuBurst
     /// <summary>A computation may check its token in each round. So polls keep their price for a second.</summary>
     private const int CheapPollBatches = 1000;
 
+    /// <summary>A pause throws when its process has ended. A loop that still goes on catches every exception.</summary>
+    private const int MostBatchesAfterEnd = 2;
+
+    private int _batchesAfterEnd;
     private long _readings;
     private long _polls;
 
@@ -41,9 +45,12 @@ internal sealed class CpuBurst
             Pay(Math.Max(0, (_polls / PollsPerBatch) - CheapPollBatches), PollBatchTicks);
     }
 
-    private static void Pay(long batch, long firstPriceTicks)
+    private void Pay(long batch, long firstPriceTicks)
     {
-        using (HookTable.Leave())
-            ProgramProcess.Current.Compute(firstPriceTicks * (1 + (batch / BatchesPerRise)));
+        using var outside = HookTable.Leave();
+        var process = ProgramProcess.Current;
+        if (process.HasEnded && ++_batchesAfterEnd > MostBatchesAfterEnd)
+            ProgramProcess.Carriers.Abandon();
+        process.Compute(firstPriceTicks * (1 + (batch / BatchesPerRise)));
     }
 }

@@ -87,6 +87,10 @@ internal sealed class Preemption
     private static bool IsOneIn(int powerOfTwo, int hash) => (hash & (powerOfTwo - 1)) == 0;
 
     /// <summary>Whether the thread runs code that later seeds skip, such as a JSON converter's constructor.</summary>
+    /// <remarks>
+    /// Give any other cache to each process: see <see cref="FrameworkFields"/>. That is impossible for the framework's
+    /// static constructors, and each process would generate the code of its JSON contracts again.
+    /// </remarks>
     private static bool FillsCacheOfFramework()
     {
         using var outside = HookTable.Leave();
@@ -94,13 +98,30 @@ internal sealed class Preemption
             is { Name: ".cctor" } or { DeclaringType.Name: "DefaultJsonTypeInfoResolver" or "CachingContext" });
     }
 
+    private void Report(long ticks)
+    {
+        var scheduler = _process.Scheduler;
+        scheduler.Faults.Add(CountedFault.ThreadSwitches);
+        // Runs with their values are compared line by line, and a frame may disappear when its code gets hot.
+        if (!scheduler.Trace.IsRecording || RunValues.AreRecorded)
+            return;
+        var frames = new StackTrace(fNeedFileInfo: true).GetFrames();
+        var place = Array.Find(frames, frame => UserFrames.IsOfUser(frame, _process.Host.Code))
+            ?? Array.Find(frames, UserFrames.IsOfProgram);
+        var where = place is null ? "in the framework" : $"{new StackTrace(place)}".Trim();
+        var time = Seconds.Duration(new TimeSpan(ticks));
+        scheduler.Remark(_process.Loop, TraceKind.Switch, $"a thread lets others run for {time} {where}");
+    }
+
     private void Switch()
     {
         using var outside = HookTable.Leave();
         _process.Threads.Current.Burst.Switches++;
+        var ticks = _choose.Choose("how long", 2) * _choose.Exponential("time", _longSwitch).Ticks;
+        Report(ticks);
         try
         {
-            _process.Compute(_choose.Choose("how long", 2) * _choose.Exponential("time", _longSwitch).Ticks);
+            _process.Compute(ticks);
         }
         catch (ProcessEndedException)
         {

@@ -1,8 +1,8 @@
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// The size of a process's thread pool. A thread that waits is replaced at once. Threads that compute are limited,
-/// because <c>Parallel.For</c> takes as many as it gets.
+/// The size of a process's thread pool. A thread that waits is replaced at once, except in a
+/// <see cref="ParallelLoop"/>. Threads that compute are limited, because <c>Parallel.For</c> takes all it gets.
 /// </summary>
 /// <param name="process">The process.</param>
 /// <param name="run">Runs an item on the current thread.</param>
@@ -14,7 +14,7 @@ internal sealed class ProcessPool(ProgramProcess process, Action<object?> run)
     private const int UsualComputingThreads = 4 * Processors;
 
     /// <summary>The pool adds a thread when its queue has not moved for this time, as that of .NET does.</summary>
-    private const long StarvationTicks = 500 * TimeSpan.TicksPerMillisecond;
+    public const long StarvationTicks = 500 * TimeSpan.TicksPerMillisecond;
 
     private readonly Queue<object?> _queued = [];
     private long _lastMoveTicks;

@@ -38,6 +38,7 @@ internal sealed class ProcessThreads(ProgramProcess process)
     {
         Current = Of(Thread.CurrentThread);
         Current.Burst.Reset();
+        Current.Cpu.Reset();
         Current.Statics ??= _freeStatics.TryPop(out var used) ? used : HookTable.NewThreadStatics();
         HookTable.SetThreadStatics(Current.Statics);
     }

@@ -24,6 +24,8 @@ internal sealed class ProgramThread(Thread real)
 
     public CpuBurst Burst { get; } = new();
 
+    public CpuAccount Cpu { get; } = new();
+
     /// <summary>Ends the present wait with an exception, or else the next one.</summary>
     public void Interrupt()
     {

@@ -2,14 +2,15 @@ using System.Diagnostics;
 using System.Reflection;
 using System.Runtime;
 using RaftKv.Diagnostics;
+using RaftKv.Sim.Runtime;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// Ends a seed whose code neither ends nor blocks, for example because it waits in a loop for a variable to change. It
-/// interrupts the thread, and the exception shows where the code was. A faster machine might have finished that code,
-/// so the seed is undecided.
+/// Ends a seed whose code neither ends nor really waits, and shows where the code was. A thread that pauses now and
+/// then stops at its next pause; any other is interrupted. A faster machine might have finished that code, so the seed
+/// is undecided.
 /// </summary>
 internal sealed class ProgramWatchdog
 {
@@ -43,6 +44,7 @@ internal sealed class ProgramWatchdog
         _carriers = carriers;
         _isDismissed = isDismissed;
         _giveUp = giveUp;
+        Current = this;
         // The exception itself loses its first frames when an asynchronous method catches it.
         AppDomain.CurrentDomain.FirstChanceException += (_, thrown) =>
         {
@@ -51,6 +53,11 @@ internal sealed class ProgramWatchdog
         };
         new Thread(Watch) { IsBackground = true, Name = "watchdog" }.Start();
     }
+
+    /// <summary>The one watchdog of this worker.</summary>
+    public static ProgramWatchdog Current { get; private set; } = null!;
+
+    public bool HasStoppedSeed => _stack is not null;
 
     /// <inheritdoc cref="ProgramOptions.CpuLimit"/>
     public required TimeSpan Limit { get; set; }
@@ -63,7 +70,21 @@ internal sealed class ProgramWatchdog
     public static InvariantViolationException Accept()
     {
         _reset.Invoke(null, null);
-        return new InvariantViolationException("programs give way", "the CPU limit has interrupted this code");
+        return Failure();
+    }
+
+    /// <summary>Stops the world if the current thread, which is about to block, has used up its time.</summary>
+    public void Check(ProgramProcess process, CpuAccount account)
+    {
+        // The first sample includes the work of other threads.
+        var used = account.Used - StallTimer.PollInterval;
+        if (used < Limit && !(used >= StallTimer.CpuAfterSignal && _isDismissed()))
+            return;
+        if (process.Host.World.Failure is not null)
+            return;
+        _reason = Describe(used < Limit ? StallTimer.CpuAfterSignal : Limit);
+        _stack = Callers();
+        process.Scheduler.Fail(process.Loop, Failure());
     }
 
     /// <summary>Takes the verdict from an interrupted seed, whatever its program made of the interrupt.</summary>
@@ -78,6 +99,9 @@ internal sealed class ProgramWatchdog
             Stack = null,
         };
 
+    private static InvariantViolationException Failure() =>
+        new("programs give way", "the CPU limit has interrupted this code");
+
     /// <summary>The program's own methods, and then the method of the framework that they have called.</summary>
     private static string Callers()
     {
@@ -88,7 +112,8 @@ internal sealed class ProgramWatchdog
             return ProcessCalls.Callers();
         var own = $"{new StackTrace(frames.Where(UserFrames.IsOfProgram).Take(MostFrames))}".TrimEnd();
         var called = frames[first - 1].GetMethod();
-        return called?.DeclaringType is { IsVisible: true } type && type != typeof(AppContext)
+        return called?.DeclaringType is { IsVisible: true, FullName: not HookClass.Name } type
+            && type != typeof(AppContext)
             ? $"{own}\n  It is inside {type}.{called.Name}."
             : own;
     }
@@ -112,6 +137,8 @@ internal sealed class ProgramWatchdog
             if (!_carriers.IsRunning || IsSuspended)
                 stall.Restart();
             stall.Poll(progress);
+            if (!Debugger.IsAttached)
+                ProgramProcess.Current?.Threads.Current?.Cpu.Charge(stall.LastCpu);
             var isOverLimit = stall.Cpu >= Limit
                 || (stall.Waited >= _leastWallLimit && stall.Waited >= Limit * WallFactor);
             if (!isOverLimit && !(stall.OutlastsSignal && _isDismissed()))

@@ -93,7 +93,9 @@ internal static class ProgramWorker
             var result = watchdog.Complete(Run(scenario, request));
             statics.Activate();
             ProgramProcess.Carriers.Retire();
-            finalizers = finalizers.LetThemRun();
+            // The parent replaces this worker after such a seed, whose threads may still hold locks.
+            if (result.Verdict != SeedVerdict.Undecided)
+                finalizers = finalizers.LetThemRun();
             results.WriteLine(JsonSerializer.Serialize(
                 result with { CpuElsewhere = Environment.CpuUsage.TotalTime - cpuBefore }, WorkerRequest.Json));
             results.Flush();
