@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// An unfinished snapshot that a node can do without: one for a backup, a peer's repair or a defragmentation, or one
-/// that a learner receives. If it meets a full disk, the node must delete it and go on.
+/// that a learner receives. If it meets a full disk, the node must delete it and go on. So it must with a spill.
 /// </summary>
 internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer server)
 {
@@ -43,9 +43,11 @@ internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer s
         var raft = server.Replica.Raft;
         var snapshots = server.Replica.Snapshots;
         var own = SnapshotHeader.FileName(server.Node.Options.StoredAs(server.Group, raft.Id), snapshots.LastCut);
+        var isOfGroup = file.Contains(own[..SnapshotHeader.GroupNameLength], StringComparison.Ordinal);
+        if (file.EndsWith(SpillFile.Suffix, StringComparison.Ordinal))
+            return isOfGroup;
         if (file.Contains(own, StringComparison.Ordinal))
             return snapshots.IsSavingOptional;
-        return file.Contains(own[..SnapshotHeader.GroupNameLength], StringComparison.Ordinal)
-            && !raft.Configuration.IsVoter(raft.Id);
+        return isOfGroup && !raft.Configuration.IsVoter(raft.Id);
     }
 }

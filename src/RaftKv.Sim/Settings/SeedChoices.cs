@@ -138,6 +138,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             TracesRequests = TestsServers && choose.Choose("request traces", HostsClass ? 3 : 10) == 1,
             Inspects = ending == 1,
             ChecksShrinking = ending == 2,
+            ChecksCatchUp = ending == 3,
             ChecksStoreAlone = TestsServers && Often(choose, "store alone"),
             HeldFileEvery = TestsServers ? ElectionTimeout * choose.One(Faults.HeldFileEvery) : default,
         };

@@ -37,6 +37,7 @@ internal static class SmallSizes
             LeastRequestWindowBytes = Pick(old.LeastRequestWindowBytes, 1),
             BulkRequestBytes = Pick(old.BulkRequestBytes, 1, 200),
             LeastLinkWindowBytes = Pick(old.LeastLinkWindowBytes, 1),
+            SpilledStates = Pick(old.SpilledStates, old.SpilledStates, 0),
         };
         // Reads that wait for their places also wait for their connections.
         return sizes.PausedReads < old.PausedReads ? sizes with { UnsentReplyBytes = 100 } : sizes;

@@ -183,6 +183,9 @@ public sealed class Effects
     /// </summary>
     public List<Message> SnapshotChunks { get; } = [];
 
+    /// <summary>The spilled entries to read. Answer each with <see cref="Input.SpillRead"/>.</summary>
+    internal List<(NodeId To, LogIndex From)> SpillReads { get; } = [];
+
     /// <summary>Events to log.</summary>
     public List<Notice> Notices { get; } = [];
 
@@ -196,7 +199,7 @@ public sealed class Effects
     public bool IsEmpty =>
         Writes.Count == 0 && Messages.Count == 0 && Proposals.Count == 0 && Reads.Count == 0
         && Transfers.Count == 0 && SnapshotReads.Count == 0 && SnapshotChunks.Count == 0 && Notices.Count == 0
-        && Restore is null;
+        && SpillReads.Count == 0 && Restore is null;
 
     /// <summary>Removes all effects and keeps the lists' memory.</summary>
     public void Clear()
@@ -208,6 +211,7 @@ public sealed class Effects
         Transfers.Clear();
         SnapshotReads.Clear();
         SnapshotChunks.Clear();
+        SpillReads.Clear();
         Notices.Clear();
         Restore = null;
     }

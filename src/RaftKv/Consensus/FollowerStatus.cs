@@ -19,6 +19,9 @@ public sealed record FollowerStatus(NodeId Id)
     /// <summary>The length of the snapshot that the leader is sending to the follower; 0 if it sends none.</summary>
     public long SnapshotBytes { get; init; }
 
+    /// <summary>Whether the follower is still behind after several snapshots in a row.</summary>
+    internal bool RepeatsSnapshots { get; init; }
+
     /// <summary>Why the follower refuses the leader; <see langword="null"/> if it does not.</summary>
     public string? Refusal { get; init; }
 }

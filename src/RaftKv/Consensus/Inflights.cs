@@ -13,6 +13,9 @@ internal sealed class Inflights(int capacity, long maxBytes)
 
     public long Bytes { get; private set; }
 
+    /// <summary>The number of appends that were acknowledged since <see cref="Clear"/>.</summary>
+    public long Acknowledged { get; private set; }
+
     public bool IsFull => Count == _appends.Length || Bytes >= maxBytes;
 
     public void Add(LogIndex lastIndex, long bytes)
@@ -30,8 +33,9 @@ internal sealed class Inflights(int capacity, long maxBytes)
             Bytes -= _appends[_start].Bytes;
             _start = (_start + 1) % _appends.Length;
             Count--;
+            Acknowledged++;
         }
     }
 
-    public void Clear() => (Count, Bytes) = (0, 0);
+    public void Clear() => (Count, Bytes, Acknowledged) = (0, 0, 0);
 }

@@ -68,6 +68,12 @@ public readonly record struct Input
     /// <summary>The kind of <see cref="LinkBusy"/>.</summary>
     internal const InputKind LinkBusyKind = (InputKind)16;
 
+    /// <summary>The kind of <see cref="Spilled"/>.</summary>
+    internal const InputKind SpilledKind = (InputKind)17;
+
+    /// <summary>The kind of <see cref="SpillRead"/>.</summary>
+    internal const InputKind SpillReadKind = (InputKind)18;
+
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -135,7 +141,7 @@ public readonly record struct Input
     /// </summary>
     public InstallSnapshot Chunk => _rest is PieceRead read ? read.Chunk : default;
 
-    /// <summary>The most bytes in flight, for <see cref="InputKind.SnapshotRead"/>. One chunk always may be.</summary>
+    /// <summary>The most bytes in flight, for a read of a snapshot or of the spill. One message always may be.</summary>
     internal long WindowBytes => _number;
 
     /// <summary>The offset of the next missing byte, for <see cref="InputKind.SnapshotStored"/>.</summary>
@@ -145,6 +151,12 @@ public readonly record struct Input
     /// Whether the whole snapshot is verified and durable, for <see cref="InputKind.SnapshotStored"/>.
     /// </summary>
     public bool Complete => _flag;
+
+    /// <summary>The range, for <see cref="Spilled"/>.</summary>
+    internal SpilledRange? Range => _rest as SpilledRange;
+
+    /// <summary>The entries, for <see cref="SpillRead"/>.</summary>
+    internal ReadOnlyMemory<LogEntry> Entries => _rest is ReadOnlyMemory<LogEntry> entries ? entries : default;
 
     /// <summary>The term, for <see cref="LinkBusy"/>.</summary>
     internal Term Term => new(_number);
@@ -217,6 +229,13 @@ public readonly record struct Input
     /// <summary>The piece in <paramref name="message"/> was stored, or was not the expected one.</summary>
     public static Input SnapshotStored(in Message message, long nextOffset, bool complete) =>
         new(InputKind.SnapshotStored, nextOffset, complete) { Message = message };
+
+    /// <summary>The driver can read these entries from its disk from now on; <see langword="null"/>: none.</summary>
+    internal static Input Spilled(SpilledRange? range) => new(SpilledKind, rest: range);
+
+    /// <summary>Spilled entries were read for a follower. There are none if they were deleted first.</summary>
+    internal static Input SpillRead(NodeId to, ReadOnlyMemory<LogEntry> entries, long windowBytes) =>
+        new(SpillReadKind, windowBytes, rest: entries) { Target = to };
 
     private sealed record ChangeRequest(IReadOnlyList<MemberChange> Changes, NodeId[] Disconnected);
 

@@ -91,6 +91,14 @@ public sealed class Progress
 
     internal SnapshotProgress SnapshotProgress { get; }
 
+    internal SnapshotRounds Snapshots { get; } = new();
+
+    /// <summary>Whether the driver is reading spilled entries for the follower.</summary>
+    internal bool AwaitsSpilled { get; set; }
+
+    /// <summary>The <see cref="Input.WindowBytes"/> of the last such read.</summary>
+    internal long SpilledWindowBytes { get; set; }
+
     /// <summary>The follower's condition in the leader's last report.</summary>
     internal NoticeKind Condition { get; set; }
 
@@ -103,6 +111,7 @@ public sealed class Progress
         Match = LogIndex.Zero;
         Contact.Restart(now);
         Round = 0;
+        Snapshots.Restart();
         Condition = NoticeKind.FollowerReplicates;
         (IsBlank, HasLostEntries, IsRemoved) = (false, false, false);
         _catchUp.Restart(lastIndex, now);
@@ -140,6 +149,7 @@ public sealed class Progress
     {
         Enter(ReplicationState.Snapshot, Next, firstNumber);
         SnapshotProgress.Start(snapshot, configuration);
+        Snapshots.Begun();
     }
 
     /// <summary>Whether the follower keeps up with the leader (dissertation §4.2.1).</summary>
@@ -160,6 +170,8 @@ public sealed class Progress
         (IsBlank, HasLostEntries) = (false, false);
         Match = LogIndex.Max(Match, index);
         Inflights.AcknowledgeThrough(Match);
+        if (State == ReplicationState.Snapshot && Match >= SnapshotProgress.Snapshot.Index)
+            Snapshots.Installed();
         if (State == ReplicationState.Probe || (State == ReplicationState.Snapshot && Match >= baseIndex))
             Enter(ReplicationState.Replicate, Match.Next, firstNumber);
         else

@@ -96,7 +96,7 @@ public sealed partial class Raft
 
             if (follower.IsBlank && follower.Match > LogIndex.Zero)
                 follower.ForgetLog(Log.LastIndex, _lastNumber + 1, _now);
-            if (follower.State != ReplicationState.Snapshot && follower.Next <= Log.BaseIndex)
+            if (follower.State != ReplicationState.Snapshot && NeedsSnapshot(follower))
                 follower.SendSnapshot(Snapshot, _configurations.At(Snapshot.Index), _lastNumber + 1);
             switch (follower.State)
             {
@@ -131,7 +131,9 @@ public sealed partial class Raft
         if (follower.ProbeNumber == 0)
         {
             follower.ProbeSent(++_lastNumber);
-            SendAppend(follower, _lastNumber, Log.Slice(follower.Next, _options.MaxAppendBytes, out _));
+            var isSpilled = follower.Next <= Log.BaseIndex;
+            var entries = isSpilled ? default : Log.Slice(follower.Next, _options.MaxAppendBytes, out _);
+            SendAppend(follower, _lastNumber, entries);
         }
         else if (_heartbeatDue)
         {
@@ -142,7 +144,10 @@ public sealed partial class Raft
     private void SendEntries(Progress follower)
     {
         var heartbeat = _heartbeatDue;
-        while (follower.Next <= Log.LastIndex && !follower.Inflights.IsFull)
+        var isSpilled = follower.Next <= Log.BaseIndex;
+        if (isSpilled)
+            AskForSpilled(follower);
+        while (!isSpilled && follower.Next <= Log.LastIndex && !follower.Inflights.IsFull)
         {
             var entries = Log.Slice(follower.Next, _options.MaxAppendBytes, out var bytes);
             SendAppend(follower, ++_lastNumber, entries);
@@ -161,7 +166,7 @@ public sealed partial class Raft
     {
         var previous = follower.Next.Previous;
         follower.SentCommit = CommitIndex;
-        SendAppend(follower.Id, number, previous, Log.TermAt(previous), entries);
+        SendAppend(follower.Id, number, previous, SendableTermAt(previous), entries);
     }
 
     private void SendAppend(
@@ -207,7 +212,7 @@ public sealed partial class Raft
         if (follower.IsOfLostLog(number))
             return;
         var advances = index > follower.Match;
-        follower.Accepted(number, index, Log.BaseIndex, _lastNumber + 1);
+        follower.Accepted(number, index, SendableBase, _lastNumber + 1);
         if (advances)
             ExtendTransfer(follower);
         if (advances && follower.Round < _rounds.Last)

@@ -38,6 +38,7 @@ public sealed partial class Raft
         Snapshot = snapshot;
         _configurations.CoverThrough(snapshot.Index);
         Compact(LogIndex.Max(compactThrough, Log.BaseIndex));
+        CountCompaction();
     }
 
     private void Compact(LogIndex through)
@@ -71,6 +72,9 @@ public sealed partial class Raft
     private void Ask(Progress follower)
     {
         var progress = follower.SnapshotProgress;
+        // The follower may have been down since this snapshot was chosen. It would need another one right after it.
+        if (progress.Offset == 0 && progress.Snapshot.Index < SendableBase)
+            progress.Start(Snapshot, _configurations.At(Snapshot.Index));
         var offset = progress.Ask(_now, ref _lastNumber);
         _effects.SnapshotReads.Add(new(follower.Id, progress.Reading, Term, progress.Snapshot, offset));
     }

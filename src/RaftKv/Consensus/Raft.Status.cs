@@ -16,6 +16,8 @@ public sealed partial class Raft
         {
             Silence = SilenceOf(follower),
             HasLostData = HasLostData(follower),
+            RepeatsSnapshots =
+                follower.Snapshots.AreTooMany && follower.Match < Log.BaseIndex && IsCatchingUp(follower),
         };
         return follower.State != ReplicationState.Snapshot ? status : status with
         {

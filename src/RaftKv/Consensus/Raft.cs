@@ -198,6 +198,12 @@ public sealed partial class Raft
             case InputKind.SnapshotStored:
                 OnSnapshotStored(input.Message, input.NextOffset, input.Complete);
                 break;
+            case Input.SpilledKind:
+                _spilled = input.Range;
+                break;
+            case Input.SpillReadKind:
+                OnSpillRead(input.Target, input.Entries, input.WindowBytes);
+                break;
             case Input.GoneKind:
                 OnGone(input.Target);
                 break;

@@ -87,9 +87,12 @@ public sealed class RaftLog
     /// <param name="from">The first entry.</param>
     /// <param name="maxBytes">The limit.</param>
     /// <param name="bytes">The payload bytes of the result.</param>
-    public ReadOnlyMemory<LogEntry> Slice(LogIndex from, long maxBytes, out long bytes)
+    public ReadOnlyMemory<LogEntry> Slice(LogIndex from, long maxBytes, out long bytes) =>
+        Limit(Slice(from, LastIndex), maxBytes, out bytes);
+
+    /// <summary>Returns the first entries with at most so many bytes of payload, but at least one entry.</summary>
+    internal static ReadOnlyMemory<LogEntry> Limit(ReadOnlyMemory<LogEntry> entries, long maxBytes, out long bytes)
     {
-        var entries = Slice(from, LastIndex);
         var span = entries.Span;
         bytes = 0L;
         for (var count = 0; count < span.Length; count++)

@@ -39,6 +39,12 @@ internal sealed record Sizes
     /// <summary>A snapshot no longer stays for a reader that asks for nothing while so many files are added.</summary>
     public int FilesBehindReader { get; init; } = 8;
 
+    /// <summary>
+    /// A leader spills entries of up to so many times the state's size: one for the writes during a transfer, and one
+    /// for those during the restore.
+    /// </summary>
+    public int SpilledStates { get; init; } = 2;
+
     /// <summary>The size of a block of a store's snapshot, unless one item is larger.</summary>
     public int SnapshotBlockBytes { get; init; } = 32 * 1024;
 

@@ -55,6 +55,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="NodeStorage.Promises"/>
     public PromiseFile Promises => node.Promises;
 
+    /// <summary>The compacted entries that the group keeps for followers.</summary>
+    public SpillStore Spill { get; } = new(disk, log.Id, node.Options.Sizes);
+
     /// <summary>The snapshot to which the durable log refers.</summary>
     public SnapshotId SnapshotInForce => log.Durable.Snapshot;
 
@@ -117,6 +120,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
 
     /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
     public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);
+
+    /// <inheritdoc cref="SnapshotReaders.Renew"/>
+    public void RenewSnapshotReaders(Func<NodeId, bool> isReading) => snapshots.RenewReaders(isReading);
 
     /// <inheritdoc cref="SnapshotStore.DeleteObsoleteAsync"/>
     public ValueTask DeleteObsoleteSnapshotsAsync() => Watch(snapshots.DeleteObsoleteAsync);

@@ -25,6 +25,16 @@ internal sealed class SnapshotReaders(int mostAdded)
     /// <summary>Records that a reader has asked for a piece.</summary>
     public void Reads(NodeId reader, SnapshotFile file) => _readers[reader] = (file, _added);
 
+    /// <summary>Keeps the snapshots of readers that only wait for a slow link, or for the rate limit.</summary>
+    public void Renew(Func<NodeId, bool> isReading)
+    {
+        foreach (var (reader, (file, at)) in _readers.ToArray())
+        {
+            if (_added - at <= mostAdded && isReading(reader))
+                Reads(reader, file);
+        }
+    }
+
     /// <summary>Records that a reader gets the last piece.</summary>
     public void Ends(NodeId reader) => _readers.Remove(reader);
 

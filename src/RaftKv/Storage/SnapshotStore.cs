@@ -109,6 +109,9 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     /// <summary>Keeps no snapshot any more for a reader that has given up; see <see cref="ReadAsync"/>.</summary>
     public void ForgetReaders(Func<NodeId, bool> hasLeft) => _readers.Forget(hasLeft);
 
+    /// <inheritdoc cref="SnapshotReaders.Renew"/>
+    public void RenewReaders(Func<NodeId, bool> isReading) => _readers.Renew(isReading);
+
     /// <summary>Whether a reader keeps a file from before this entry.</summary>
     public bool HasReaderBefore(LogIndex index) =>
         _readers.Files.Any(file => new SnapshotChain(file).Files[0].Id.Index < index);

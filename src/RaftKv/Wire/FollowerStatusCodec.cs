@@ -12,6 +12,7 @@ internal static class FollowerStatusCodec
         HasLostData = follower.HasLostData,
         SnapshotBytesReceived = follower.SnapshotBytesReceived,
         SnapshotBytes = follower.SnapshotBytes,
+        RepeatsSnapshots = follower.RepeatsSnapshots,
         Refusal = follower.Refusal ?? "",
     };
 
@@ -22,6 +23,7 @@ internal static class FollowerStatusCodec
         HasLostData = message.HasLostData,
         SnapshotBytesReceived = message.SnapshotBytesReceived,
         SnapshotBytes = message.SnapshotBytes,
+        RepeatsSnapshots = message.RepeatsSnapshots,
         Refusal = message.Refusal.Length > 0 ? message.Refusal : null,
     };
 }

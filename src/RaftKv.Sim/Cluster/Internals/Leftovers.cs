@@ -63,6 +63,7 @@ internal static class Leftovers
         var uncompacted = Math.Max(0, server.Replica.Snapshots.LastCut.Index - server.Replica.Raft.Snapshot.Index);
         var found = FirstOf(
             (uncompacted, "entries that its last snapshot has not replaced"),
+            (server.Replica.Spill.Bytes, "bytes of spilled entries"),
             (overdue, "sessions that have expired"),
             (store.State.Pins.Count, "pins of its history"),
             (store.PausedEventReaders.Count, "readers of its history"),

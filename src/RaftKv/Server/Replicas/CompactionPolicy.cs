@@ -63,8 +63,8 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     /// <param name="snapshot">The index of the new snapshot.</param>
     /// <param name="log">The log.</param>
     /// <param name="sending">
-    /// See <see cref="Raft.OldestSnapshotInTransfer"/>. Without the entries after it, the follower would need another
-    /// snapshot at once, and might never catch up.
+    /// See <see cref="Raft.OldestSnapshotInTransfer"/>. The follower needs the entries after it. If they are few, they
+    /// need no <see cref="LogSpill"/>.
     /// </param>
     public LogIndex LastEntryToDrop(LogIndex snapshot, RaftLog log, LogIndex? sending = null)
     {

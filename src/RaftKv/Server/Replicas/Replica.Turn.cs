@@ -84,6 +84,7 @@ public sealed partial class Replica<TResult>
                 _commitNotice.TurnEnded(now);
                 var deadlineOfCore = Math.Min(_raft.NextDeadline, _raft.HandOverDeadline);
                 _inbox.WakeAt(Math.Min(deadlineOfCore, _commitNotice.Deadline));
+                Spill.TurnEnded();
                 Notices.TurnEnded();
                 if (Assertions.AreOn)
                     CallerAssertions.Check(this, _pendingReads);
@@ -137,6 +138,7 @@ public sealed partial class Replica<TResult>
             if (_effects.Restore is { } snapshot)
                 _installer.Start(snapshot);
             SnapshotTransfers.Start(_effects);
+            Spill.Start(_effects);
             _effects.Clear();
             _monitor.Measure(TurnWork.Effects);
             Traces?.Observe(_raft);

@@ -61,8 +61,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _monitor = new TurnMonitor(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _monitor, peers, observer);
-        Snapshots = new(this, _raft, machine, persister, options, Notices, recovered.Snapshot, Now, FreeDiskBytes);
-        SnapshotTransfers = new(this, _raft, persister, options, peers, Notices, Snapshots.NewRoom);
+        Spill = new(this, _raft, persister.Spill, options, Notices, NewRoom);
+        Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, recovered.Snapshot, Now, NewRoom);
+        SnapshotTransfers = new(this, _raft, persister, options, peers, Notices, NewRoom);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(peers.Send, observer);
@@ -115,8 +116,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <inheritdoc cref="IReplicaLoop.NextTurn"/>
     internal HeldRequests NextTurn { get; } = new();
 
-    /// <inheritdoc cref="NodePlatform.FreeDiskBytes"/>
-    private Func<ValueTask<long>> FreeDiskBytes => _platform.FreeDiskBytes;
+    internal LogSpill Spill { get; }
 
     internal ReplicaSnapshots<TResult> Snapshots { get; }
 
@@ -330,6 +330,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             : throw new InvalidOperationException("Use a replica on its own loop only: post the call there.");
 
     private ProposalOutcome<T> Stopped<T>() => new(ProposalStatus.NotLeader, default, NodeId.None, _fault);
+
+    /// <summary>Creates the room for a file that the node can do without.</summary>
+    private DiskRoom NewRoom() => new(_platform.FreeDiskBytes, _persister.SegmentBytes);
 
     /// <summary>Monotonic time. It is the same for all replicas of a node.</summary>
     private long Now() => _platform.Time.GetElapsedTime(0).Ticks;

@@ -110,6 +110,9 @@ internal sealed class ReplicaNotices(
     public void CannotReceive(string reason) => ReplicaLog.Noticed(
         logger, LogLevel.Warning, name, $"cannot catch up until its disk has more room: {reason}");
 
+    public void DropsSpill(string reason) => ReplicaLog.Noticed(
+        logger, LogLevel.Warning, name, $"drops the entries that a follower needs after its snapshot: {reason}");
+
     public void SnapshotRestored(SnapshotId snapshot) => ReplicaLog.SnapshotRestored(logger, name, snapshot);
 
     /// <summary>Logs a fault. The message of a failed disk is enough; all other faults get their stack, too.</summary>

@@ -38,7 +38,7 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// The most payload bytes in those entries. While a follower receives a snapshot, the leader keeps all entries
-    /// after that snapshot, up to this size.
+    /// after that snapshot: up to this size in memory, and further ones on its disk.
     /// </summary>
     public long TrailingBytes { get; init; } = 16 * 1024 * 1024;
 

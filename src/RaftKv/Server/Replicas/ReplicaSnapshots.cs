@@ -11,7 +11,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
-    ReplicaNotices notices, SnapshotId recovered, Func<long> now, Func<ValueTask<long>> freeDiskBytes)
+    ReplicaNotices notices, LogSpill spill, SnapshotId recovered, Func<long> now, Func<DiskRoom> newRoom)
 {
     /// <summary>
     /// The part of the log's limit that a full snapshot releases as it proceeds. It begins with half of the log and the
@@ -124,9 +124,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     {
         try
         {
-            if (!await NewRoom().IsAmpleAsync(machine.StateBytes))
+            if (!await newRoom().IsAmpleAsync(machine.StateBytes))
                 await WhenIdleAsync(RequireRoomAsync);
-            await WhenIdleAsync(() => TakeSnapshotAsync(AppliedId, mustBeFull: true, NewRoom()));
+            await WhenIdleAsync(() => TakeSnapshotAsync(AppliedId, mustBeFull: true, newRoom()));
         }
         catch (Exception full) when (DiskFullException.IsCauseOf(full))
         {
@@ -134,9 +134,6 @@ internal sealed class ReplicaSnapshots<TResult>(
             throw new DiskFullException(full.Message);
         }
     }
-
-    /// <summary>Creates the room for a snapshot that the node can do without.</summary>
-    public DiskRoom NewRoom() => new(freeDiskBytes, persister.SegmentBytes);
 
     /// <summary>Lets the snapshots go that were kept for an abandoned transfer or backup.</summary>
     public void ForgetIdleReaders() => persister.ForgetSnapshotReaders(reader => reader == NodeId.None
@@ -243,7 +240,7 @@ internal sealed class ReplicaSnapshots<TResult>(
             }
 
             if (!replica.IsStopped)
-                await NewRoom().RequireAsync(SnapshotHeader.FileBytesFor(bytes, persister.ChunkBytes));
+                await newRoom().RequireAsync(SnapshotHeader.FileBytesFor(bytes, persister.ChunkBytes));
         }
         finally
         {
@@ -265,13 +262,20 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
     }
 
-    /// <summary>Deletes an old snapshot that only a slow client reads, if the next one may need its room.</summary>
-    private async Task TakeRoomFromClientAsync()
+    /// <summary>Deletes what only slow clients and followers read, as far as a full snapshot needs the room.</summary>
+    private async Task MakeRoomAsync()
+    {
+        await TakeRoomFromAsync(reader => reader == NodeId.None);
+        await spill.MakeRoomAsync(machine.StateBytes);
+        await TakeRoomFromAsync(_ => true);
+    }
+
+    private async Task TakeRoomFromAsync(Func<NodeId, bool> givesWay)
     {
         if (persister.NewestFullSnapshot is not { } newest || !HasReaderBefore(newest.Id.Index)
-            || await NewRoom().IsAmpleAsync(machine.StateBytes))
+            || await newRoom().IsAmpleAsync(machine.StateBytes))
             return;
-        persister.ForgetSnapshotReaders(reader => reader == NodeId.None);
+        persister.ForgetSnapshotReaders(givesWay);
         await persister.DeleteObsoleteSnapshotsAsync();
     }
 
@@ -293,6 +297,19 @@ internal sealed class ReplicaSnapshots<TResult>(
         if (!Paced.IsEmpty && !PacesCommands)
             replica.ScheduleTurn();
         await Task.Yield();
+    }
+
+    /// <summary>Lets the core drop the entries that a saved snapshot replaces.</summary>
+    private async Task CompactAsync(SnapshotId snapshot, bool isChanges)
+    {
+        var through = _compaction.LastEntryToDrop(snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer);
+        if (replica.Owner.LastObsolete <= snapshot.Index)
+            through = LogIndex.Max(through, replica.Owner.LastObsolete);
+        // After a full snapshot, the older ones are about to free the room for the next.
+        var reservedBytes = isChanges ? machine.StateBytes : 0;
+        await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes), reservedBytes);
+        if (!replica.IsStopped)
+            replica.Enqueue(Input.SnapshotTaken(snapshot, through));
     }
 
     /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
@@ -320,10 +337,11 @@ internal sealed class ReplicaSnapshots<TResult>(
             var state = optional ?? (isChanges ? machine.CutChanges() : machine.Cut());
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
             if (!isChanges && room is null)
-                await TakeRoomFromClientAsync();
+                await MakeRoomAsync();
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;
             _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
+            persister.RenewSnapshotReaders(raft.IsReceivingSnapshot);
             var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, room);
             if (replica.IsStopped)
                 return;
@@ -333,12 +351,7 @@ internal sealed class ReplicaSnapshots<TResult>(
                 notices.SnapshotSaved(snapshot, bytes.Value);
             Moments.Reach(Moment.SnapshotSaved);
             if (snapshot.Index > raft.Snapshot.Index)
-            {
-                var through = _compaction.LastEntryToDrop(snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer);
-                if (replica.Owner.LastObsolete <= snapshot.Index)
-                    through = LogIndex.Max(through, replica.Owner.LastObsolete);
-                replica.Enqueue(Input.SnapshotTaken(snapshot, through));
-            }
+                await CompactAsync(snapshot, isChanges);
         }
         catch (DiskFullException)
         {

@@ -1,0 +1,96 @@
+namespace RaftKv.Consensus;
+
+// A follower that has got a snapshot needs all entries after it. The log in memory may have dropped them by then, so
+// the leader sends them from its disk. Server/Replicas/README.md says why the follower catches up this way.
+public sealed partial class Raft
+{
+    /// <summary>
+    /// A follower that is catching up may be silent for so many election time-outs. A restore fills the heap, so long
+    /// pauses are common then, and another snapshot would only repeat them.
+    /// </summary>
+    private const int SilentTimeoutsInCatchUp = 30;
+
+    private SpilledRange? _spilled;
+
+    /// <summary>The position after which this leader can send entries, from its memory or from its disk.</summary>
+    private LogIndex SendableBase =>
+        _spilled?.LastIndex >= Log.BaseIndex ? LogIndex.Min(_spilled.BaseIndex, Log.BaseIndex) : Log.BaseIndex;
+
+    /// <summary>The lowest position after which a follower that is catching up needs the entries.</summary>
+    /// <param name="from">Followers before this position do not count, because they need another snapshot.</param>
+    /// <returns><see langword="null"/> if there is no such follower.</returns>
+    internal LogIndex? OldestAwaited(LogIndex from)
+    {
+        LogIndex? oldest = null;
+        foreach (var follower in _followers)
+        {
+            var position = follower.State == ReplicationState.Snapshot
+                ? follower.SnapshotProgress.Snapshot.Index
+                : follower.Match;
+            if (position >= from && IsCatchingUp(follower))
+                oldest = LogIndex.Min(oldest ?? position, position);
+        }
+
+        return oldest;
+    }
+
+    /// <summary>Whether a follower will ask for more of its snapshot.</summary>
+    internal bool IsReceivingSnapshot(NodeId id) =>
+        Follower(id) is { State: ReplicationState.Snapshot } follower && IsCatchingUp(follower);
+
+    private bool IsCatchingUp(Progress follower)
+    {
+        if (Role != Role.Leader || follower.IsRemoved || HasLostData(follower) || IsLongSilent(follower))
+            return false;
+        if (follower.State != ReplicationState.Snapshot)
+            return follower.Snapshots.HasInstalled || follower.Match < Log.BaseIndex;
+        return follower.SnapshotProgress.Offset > 0 || SilenceOf(follower) < _options.ElectionTimeout;
+    }
+
+    private bool IsLongSilent(Progress follower) =>
+        SilenceOf(follower) / SilentTimeoutsInCatchUp >= _options.ElectionTimeout;
+
+    /// <summary>Spilled entries only continue a log that is known to match, so no probe searches among them.</summary>
+    private bool NeedsSnapshot(Progress follower) => follower.Next <= Log.BaseIndex && follower.Match < SendableBase;
+
+    private Term SendableTermAt(LogIndex index) => index < Log.BaseIndex ? _spilled!.TermAt(index) : Log.TermAt(index);
+
+    private void CountCompaction()
+    {
+        foreach (var follower in _followers)
+        {
+            if (IsLongSilent(follower))
+                follower.Snapshots.Restart();
+            follower.Snapshots.Compacted(isBehind: follower.Match < Log.BaseIndex);
+        }
+    }
+
+    /// <summary>
+    /// Asks for the next spilled entries. Their window begins at one message and grows with each acknowledgement,
+    /// because a follower with a full log drops them for as long as its restore takes.
+    /// </summary>
+    private void AskForSpilled(Progress follower)
+    {
+        var inflights = follower.Inflights;
+        if (follower.AwaitsSpilled || inflights.IsFull || inflights.Count > inflights.Acknowledged
+            || inflights.Bytes > follower.SpilledWindowBytes)
+            return;
+        follower.AwaitsSpilled = true;
+        _effects.SpillReads.Add((follower.Id, follower.Next));
+    }
+
+    private void OnSpillRead(NodeId to, ReadOnlyMemory<LogEntry> read, long windowBytes)
+    {
+        if (Follower(to) is not { } follower)
+            return;
+        follower.AwaitsSpilled = false;
+        follower.SpilledWindowBytes = windowBytes;
+        var takesEntries = Role == Role.Leader && !NeedsSnapshot(follower)
+            && follower is { State: ReplicationState.Replicate, Inflights.IsFull: false };
+        if (!takesEntries || read.IsEmpty || read.Span[0].Index != follower.Next)
+            return;
+        var entries = RaftLog.Limit(read, _options.MaxAppendBytes, out var bytes);
+        SendAppend(follower, ++_lastNumber, entries);
+        follower.EntriesSent(entries.Span[^1].Index, bytes);
+    }
+}

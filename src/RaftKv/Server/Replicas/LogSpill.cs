@@ -1,0 +1,153 @@
+using RaftKv.Consensus;
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Moves the entries that a leader compacts to its disk while a follower that is catching up needs them, and reads them
+/// for the core. The node can do without these files. The README beside this file has the reasons.
+/// </summary>
+internal sealed class LogSpill(
+    IReplicaLoop replica, Raft raft, SpillStore store, ReplicaOptions options, ReplicaNotices notices,
+    Func<DiskRoom> newRoom)
+{
+    /// <summary>The limit is divided into so many files, because only a whole file gives its room back.</summary>
+    private const int Files = 16;
+
+    /// <summary>The part of the log's memory that may be in flight: twice what the leader leaves uncommitted.</summary>
+    private const int WindowPartOfLog = 2;
+
+    private const string NoRoom = "the disk has no room for them beside the next snapshot";
+
+    private static readonly LogIndex _everything = new(long.MaxValue);
+
+    private SpilledRange? _range;
+    private Task _deleting = Task.CompletedTask;
+    private bool _isWriting;
+
+    /// <summary>The length of the files.</summary>
+    public long Bytes => store.Bytes;
+
+    private Sizes Sizes => options.Raft.Sizes;
+
+    private long WindowBytes => options.MaxLogBytes / WindowPartOfLog;
+
+    /// <summary>Spills the entries that the log is about to drop, if a follower needs them.</summary>
+    /// <param name="through">The last of them.</param>
+    /// <param name="stateBytes">The size of the state or of its snapshot, from which the limit follows.</param>
+    /// <param name="reservedBytes">The room that the next snapshot needs.</param>
+    public async Task KeepAsync(LogIndex through, long stateBytes, long reservedBytes)
+    {
+        var mostBytes = Sizes.SpilledStates * stateBytes;
+        _isWriting = true;
+        try
+        {
+            await _deleting;
+            await DropExcessAsync(mostBytes, through);
+            if (mostBytes > 0 && raft.OldestAwaited(FirstAllowed(through)) < through)
+                await WriteAsync(through, mostBytes / Files, reservedBytes);
+            else
+                await DropThroughAsync(_everything);
+        }
+        catch (Exception full) when (DiskFullException.IsCauseOf(full))
+        {
+            notices.DropsSpill(NoRoom);
+            await DropThroughAsync(_everything);
+        }
+        finally
+        {
+            _isWriting = false;
+        }
+    }
+
+    /// <summary>Deletes the files if a full snapshot may need their room.</summary>
+    public async Task MakeRoomAsync(long stateBytes)
+    {
+        if (_range is null || await newRoom().IsAmpleAsync(stateBytes))
+            return;
+        notices.DropsSpill(NoRoom);
+        Publish(null);
+        await _deleting;
+        await DropThroughAsync(_everything);
+    }
+
+    /// <summary>Starts the reads that the core has asked for.</summary>
+    public void Start(Effects effects)
+    {
+        foreach (var (to, from) in effects.SpillReads)
+            StartReading(to, from);
+    }
+
+    /// <summary>Deletes the files that no follower needs any more.</summary>
+    public void TurnEnded()
+    {
+        if (_range is null || _isWriting || !_deleting.IsCompleted)
+            return;
+        var unneeded = raft.OldestAwaited(_range.BaseIndex) ?? _everything;
+        if (store.HasFileThrough(unneeded))
+            StartDeleting(unneeded);
+    }
+
+    private void StartDeleting(LogIndex through) =>
+        replica.Background.Run(_ => _deleting = DropThroughAsync(through), then: replica.ScheduleTurn);
+
+    private void StartReading(NodeId to, LogIndex from) => replica.Background.Run(async _ =>
+    {
+        var entries = from > _range?.BaseIndex ? await store.ReadAsync(from) : default;
+        if (!replica.IsStopped)
+            replica.Enqueue(Input.SpillRead(to, entries, WindowBytes));
+    });
+
+    /// <summary>The position after which followers can get entries once the log has dropped these.</summary>
+    private LogIndex FirstAllowed(LogIndex through)
+    {
+        var first = _range?.BaseIndex ?? raft.Log.BaseIndex;
+        return replica.Owner.LastObsolete <= through ? LogIndex.Max(first, replica.Owner.LastObsolete) : first;
+    }
+
+    private Task DropExcessAsync(long mostBytes, LogIndex through)
+    {
+        if (_range is null || _range.LastIndex < raft.Log.BaseIndex)
+            return DropThroughAsync(_everything);
+        var excess = store.LastBeyond(mostBytes);
+        if (raft.OldestAwaited(_range.BaseIndex) < excess)
+            notices.DropsSpill($"they exceed {mostBytes} bytes, because clients write faster than it catches up");
+        return DropThroughAsync(LogIndex.Max(excess, FirstAllowed(through)));
+    }
+
+    private async Task WriteAsync(LogIndex through, long fileBytes, long reservedBytes)
+    {
+        var log = raft.Log;
+        // The node's log may grow by as much again before the next snapshot.
+        if (!await newRoom().IsAmpleAsync(reservedBytes + (2 * CompactionPolicy.MemoryOf(log))))
+            throw new DiskFullException(NoRoom);
+        var recordBytes = Math.Max(Math.Min(options.Raft.MaxAppendBytes, WindowBytes), Sizes.SnapshotBlockBytes);
+        var range = _range ?? SpilledRange.Before(log);
+        // A new leader's snapshot may replace the log meanwhile.
+        while (range.LastIndex < through && range.LastIndex >= log.BaseIndex)
+        {
+            var entries = RaftLog.Limit(log.Slice(range.LastIndex.Next, through), recordBytes, out _).ToArray();
+            await store.AppendAsync(entries, fileBytes);
+            range = range.With(entries);
+        }
+
+        await store.FlushAsync();
+        Publish(range);
+        await DropThroughAsync(FirstAllowed(through));
+    }
+
+    private async Task DropThroughAsync(LogIndex index)
+    {
+        if (_range is { } range)
+            Publish(index < range.LastIndex ? range with { BaseIndex = index } : null);
+        await store.DeleteThroughAsync(index);
+    }
+
+    /// <summary>The core learns of a shorter range before it gets the empty result of a read outside of it.</summary>
+    private void Publish(SpilledRange? range)
+    {
+        _range = range;
+        if (!replica.IsStopped)
+            replica.Enqueue(Input.Spilled(range));
+    }
+}
