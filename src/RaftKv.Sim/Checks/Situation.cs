@@ -173,6 +173,9 @@ internal enum Situation
     /// <summary>A server installs a snapshot, and keeps later entries with a change of members.</summary>
     SnapshotBeforeChangeOfMembers,
 
+    /// <summary>A leader sends entries that only its disk still has.</summary>
+    SpilledEntriesSent,
+
     /// <summary>A call of the etcd API loses its key while it waits for a lock or an election.</summary>
     WaiterLosesItsKey,
 

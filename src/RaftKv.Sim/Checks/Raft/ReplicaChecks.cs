@@ -64,6 +64,9 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
         Show(_raft!);
         checks.Sending(_raft!, message);
         _limits?.Sending(message);
+        if (message is { Kind: MessageKind.AppendEntries, AppendEntries.Entries.IsEmpty: false }
+            && message.AppendEntries.PrevIndex < _raft!.Log.BaseIndex)
+            checks.Situations.Reach(Situation.SpilledEntriesSent);
         var isRejection = message.Kind == MessageKind.AppendReply && !message.AppendReply.Accepted;
         var isSampled = _messages++ % MessagesPerSample == 0;
         if (isSampled || isRejection)

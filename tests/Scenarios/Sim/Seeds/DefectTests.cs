@@ -77,6 +77,23 @@ public sealed class DefectTests
         Assert.Equal(reclaims ? null : ShrinkCheck.Property, result.Property);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_follower_of_a_large_store_must_catch_up_under_writes(bool spills)
+    {
+        var settings = Calm() with { ChecksCatchUp = true };
+        var sizes = spills ? settings.Sizes : settings.Sizes with { SpilledStates = 0 };
+        var scenario = new ClusterScenario(watch: (_, cluster) => cluster.Configure = WithSizes);
+
+        var result = new Schedule(scenario, 1, settings).Run();
+
+        Assert.Equal(spills ? null : CatchUpCheck.Property, result.Property);
+
+        KvServerOptions WithSizes(KvServerOptions options) =>
+            options with { Replica = options.Replica with { Raft = options.Replica.Raft with { Sizes = sizes } } };
+    }
+
     [Fact]
     public void A_stuck_cluster_says_what_its_servers_refuse()
     {
