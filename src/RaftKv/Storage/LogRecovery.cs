@@ -27,8 +27,8 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity, StopFile
     /// <summary>The checksum of the last batch's header.</summary>
     public uint LastChecksum { get; private set; }
 
-    /// <inheritdoc cref="StorageOptions.TailCut"/>
-    public Action<string>? TailCut { get; init; }
+    /// <summary>Says what to read, and where to report.</summary>
+    public StorageOptions Options { get; init; } = new();
 
     /// <summary>Replays the segments in order of their sequence numbers. There must be at least one.</summary>
     /// <returns>The last segment. Its torn tail is cut, and the rest is durable.</returns>
@@ -77,11 +77,13 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity, StopFile
     private async Task<SegmentWriter> ReplayAsync(IReadOnlyList<long> sequences)
     {
         var segments = new SegmentBuffer();
+        var work = Options.SkipsCommands ? "looking for the members in the log" : "reading the log";
         foreach (var sequence in sequences)
         {
+            Options.Progress?.Report(work, Segments.Count, sequences.Count);
             var name = SegmentHeader.FileName(sequence);
             var file = await disk.OpenAsync(name);
-            var bytes = await segments.ReadAsync(name, file);
+            var bytes = await segments.ReadAsync(name, file, isLast: sequence == sequences[^1]);
             if (sequence == sequences[0] && FirstReleaseLog.IsSegment(bytes.Span))
             {
                 file.Dispose();
@@ -171,7 +173,7 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity, StopFile
     {
         while (!records.IsEmpty)
         {
-            if (!RecordCodec.TryDecode(ref records, out var id, out var write))
+            if (!RecordCodec.TryDecode(ref records, out var id, out var write, Options.SkipsCommands))
                 return "the batch's checksum is right, but a record in it is invalid";
             if (!Groups.TryGetValue(id, out var group))
                 Groups.Add(id, group = new LogReplay(new GroupLog(id)));
@@ -199,7 +201,8 @@ internal sealed class LogRecovery(IDisk disk, StorageIdentity identity, StopFile
             if (!_isClosed && ReasonToRefuse(bytes.Span) is { } reason)
                 throw new CorruptStorageException(name, _offset, reason);
             if (!_isClosed)
-                TailCut?.Invoke($"{end - _offset} bytes of batch {LastBatch + 1}, at offset {_offset} of {name}");
+                Options.TailCut?.Invoke(
+                    $"{end - _offset} bytes of batch {LastBatch + 1}, at offset {_offset} of {name}");
             // If the next flush fails, the cache hides the tail from a later start. A header byte must warn it.
             if (!bytes.Span[(int)_offset..headerEnd].ContainsAnyExcept((byte)0))
                 file.Rewrite(_offset, new byte[] { 1 });

@@ -159,6 +159,8 @@ internal sealed class NodeStorage : IDisposable
     public void Append(GroupLog group, in StorageWrite write)
     {
         ThrowIfFailed();
+        if (Options.SkipsCommands)
+            throw new InvariantViolationException("a log without its commands is only read", $"{group.Id} writes");
         _log.Append(group, write);
     }
 

@@ -46,7 +46,8 @@ internal static class RecordCodec
     /// Reads one record and advances <paramref name="input"/>. The entries get their own copies of the data.
     /// </summary>
     /// <returns><see langword="false"/> if the bytes are not a valid record.</returns>
-    public static bool TryDecode(ref ReadOnlySpan<byte> input, out GroupId group, out StorageWrite write)
+    public static bool TryDecode(
+        ref ReadOnlySpan<byte> input, out GroupId group, out StorageWrite write, bool skipsCommands = false)
     {
         (group, write) = (default, default);
         if (input.Length < HeaderBytes)
@@ -54,11 +55,12 @@ internal static class RecordCodec
         var kind = (StorageWriteKind)input[0];
         group = new GroupId(BinaryPrimitives.ReadInt32LittleEndian(input[1..]));
         input = input[HeaderBytes..];
-        return TryDecode(kind, ref input, out write);
+        return TryDecode(kind, ref input, out write, skipsCommands);
     }
 
     /// <summary>Reads what follows the kind and the group of a record, and advances <paramref name="input"/>.</summary>
-    public static bool TryDecode(StorageWriteKind kind, ref ReadOnlySpan<byte> input, out StorageWrite write)
+    public static bool TryDecode(
+        StorageWriteKind kind, ref ReadOnlySpan<byte> input, out StorageWrite write, bool skipsCommands = false)
     {
         write = default;
         var body = input;
@@ -81,7 +83,7 @@ internal static class RecordCodec
                 return true;
             case StorageWriteKind.Append:
                 var count = BinaryPrimitives.ReadInt32LittleEndian(body[8..]);
-                if (!TryDecodeEntries(Int64(body), count, ref input, out var entries))
+                if (!TryDecodeEntries(Int64(body), count, skipsCommands, ref input, out var entries))
                     return false;
                 write = write with { Entries = entries };
                 return true;
@@ -105,7 +107,7 @@ internal static class RecordCodec
     }
 
     private static bool TryDecodeEntries(
-        long firstIndex, int count, ref ReadOnlySpan<byte> input, out LogEntry[] entries)
+        long firstIndex, int count, bool skipsCommands, ref ReadOnlySpan<byte> input, out LogEntry[] entries)
     {
         entries = [];
         if (count < 1 || count > input.Length / EntryHeaderBytes)
@@ -118,8 +120,10 @@ internal static class RecordCodec
             var bytes = BinaryPrimitives.ReadInt32LittleEndian(input[9..]);
             if (bytes < 0 || bytes > input.Length - EntryHeaderBytes)
                 return false;
-            var data = input.Slice(EntryHeaderBytes, bytes).ToArray();
-            entries[i] = new LogEntry(new(firstIndex + i), new(Int64(input)), (EntryKind)input[8], data);
+            var kind = (EntryKind)input[8];
+            var data = skipsCommands && kind == EntryKind.Command ? [] : GC.AllocateUninitializedArray<byte>(bytes);
+            input.Slice(EntryHeaderBytes, data.Length).CopyTo(data);
+            entries[i] = new LogEntry(new(firstIndex + i), new(Int64(input)), kind, data);
             input = input[(EntryHeaderBytes + bytes)..];
         }
 

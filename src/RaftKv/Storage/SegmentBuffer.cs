@@ -13,20 +13,22 @@ internal sealed class SegmentBuffer
 
     private byte[] _bytes = [];
 
-    /// <summary>The length of the segment without the zeros at its end.</summary>
+    /// <summary>The length of the last segment without the zeros at its end.</summary>
     public int Used { get; private set; }
 
     /// <summary>Reads a segment. The result is valid until the next call.</summary>
     /// <exception cref="CorruptStorageException">The file is too long, or shorter than it claims.</exception>
-    public async Task<Memory<byte>> ReadAsync(string name, IDiskFile file)
+    public async Task<Memory<byte>> ReadAsync(string name, IDiskFile file, bool isLast)
     {
         if (file.Length > Array.MaxLength)
             throw new CorruptStorageException(name, 0, $"{file.Length} bytes are too many for a segment");
         var length = (int)file.Length;
-        _bytes.AsSpan(0, Used).Clear();
-        Used = 0;
         if (length > _bytes.Length)
             _bytes = new byte[length];
+        if (!isLast)
+            return await ReadFullAsync(name, file, _bytes.AsMemory(0, length));
+        _bytes.AsSpan(0, Used).Clear();
+        Used = 0;
         using var rented = MemoryPool<byte>.Shared.Rent(Math.Min(ChunkBytes, length));
         for (var offset = 0; offset < length;)
         {
@@ -43,5 +45,13 @@ internal sealed class SegmentBuffer
         }
 
         return _bytes.AsMemory(0, length);
+    }
+
+    private async Task<Memory<byte>> ReadFullAsync(string name, IDiskFile file, Memory<byte> bytes)
+    {
+        Used = Math.Max(Used, bytes.Length);
+        return await file.ReadAsync(0, bytes) == bytes.Length
+            ? bytes
+            : throw new CorruptStorageException(name, 0, "the file ended early");
     }
 }

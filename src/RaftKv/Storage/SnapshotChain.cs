@@ -86,15 +86,20 @@ internal sealed class SnapshotChain
 
     /// <summary>Passes the content of all files to a state machine.</summary>
     /// <exception cref="InvalidDataException">The state machine cannot read the content.</exception>
-    public async ValueTask RestoreAsync(ISnapshotRestore restore)
+    public async ValueTask RestoreAsync(ISnapshotRestore restore, ProgressLog? progress = null)
     {
+        var totalBytes = StreamBytes;
+        var earlierBytes = 0L;
         foreach (var file in _files)
         {
             if (!file.IsFull)
                 restore.BeginChanges();
-            await file.ReadContentAsync(restore);
+            await file.ReadContentAsync(restore, Report);
+            earlierBytes += file.StreamBytes;
         }
 
         restore.Complete();
+
+        void Report(long offset) => progress?.Report("loading a snapshot", earlierBytes + offset, totalBytes);
     }
 }

@@ -12,6 +12,9 @@ namespace RaftKv.Storage;
 /// </summary>
 internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader header) : IDisposable
 {
+    /// <summary>The disk reads so many chunks ahead of a restore, so that neither waits for the other.</summary>
+    private const int ChunksAhead = 4;
+
     /// <summary>The group whose snapshot it is.</summary>
     public GroupId Group => header.Group;
 
@@ -90,15 +93,18 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
     /// Reads the stream from <paramref name="offset"/> to the end of the chunk there. Returns nothing at the end of the
     /// stream.
     /// </summary>
-    public async ValueTask<ReadOnlyMemory<byte>> ReadAsync(long offset)
+    /// <param name="offset">The offset.</param>
+    /// <param name="buffer">Room for a chunk and its checksum; <see langword="null"/>: a new array.</param>
+    public async ValueTask<ReadOnlyMemory<byte>> ReadAsync(long offset, byte[]? buffer = null)
     {
         if (offset >= StreamBytes)
             return default;
         var (chunk, skipped) = Math.DivRem(offset, header.ChunkBytes);
         var bytes = (int)Math.Min(header.ChunkBytes, StreamBytes - (offset - skipped));
         var place = SnapshotHeader.OffsetOf(chunk, header.ChunkBytes);
-        var data = new byte[bytes + SnapshotHeader.ChecksumBytes];
-        if (await file.ReadAsync(place, data) != data.Length)
+        var storedBytes = bytes + SnapshotHeader.ChecksumBytes;
+        var data = buffer ?? new byte[storedBytes];
+        if (await file.ReadAsync(place, data.AsMemory(0, storedBytes)) != storedBytes)
             throw new CorruptStorageException(Name, place, "the file ended early");
         if (BinaryPrimitives.ReadUInt32LittleEndian(data.AsSpan(bytes))
             != SnapshotHeader.Checksum(chunk, data.AsSpan(0, bytes)))
@@ -114,15 +120,19 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
     /// The checksum of a chunk also fits in the same place of another snapshot, where a disk may have put it. Only the
     /// checksum of the whole content shows that, so it is verified even if the state machine gives up earlier.
     /// </remarks>
+    /// <param name="restore">The state machine.</param>
+    /// <param name="reached">Gets the offset of each chunk.</param>
     /// <exception cref="InvalidDataException">The state machine cannot read the content.</exception>
-    public async ValueTask ReadContentAsync(ISnapshotRestore restore)
+    public async ValueTask ReadContentAsync(ISnapshotRestore restore, Action<long>? reached = null)
     {
         var contentBytes = StreamBytes - SnapshotHeader.ChecksumBytes;
         ExceptionDispatchInfo? unreadable = null;
         uint checksum = 0;
-        for (var offset = 0L; offset < StreamBytes;)
+        var offset = 0L;
+        foreach (var read in ReadAhead())
         {
-            var data = await ReadAsync(offset);
+            reached?.Invoke(offset);
+            var data = await read;
             checksum = Crc32C.Append(checksum, data.Span);
             try
             {
@@ -144,4 +154,22 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
 
     /// <inheritdoc/>
     public void Dispose() => file.Dispose();
+
+    /// <summary>The reads of all chunks. Each result is valid until the caller asks for the next one.</summary>
+    private IEnumerable<Task<ReadOnlyMemory<byte>>> ReadAhead()
+    {
+        var reads = new Queue<Task<ReadOnlyMemory<byte>>>();
+        var buffers = new byte[]?[ChunksAhead];
+        var bufferBytes = Math.Min(header.ChunkBytes, StreamBytes) + SnapshotHeader.ChecksumBytes;
+        for (var chunk = 0L; chunk * header.ChunkBytes < StreamBytes; chunk++)
+        {
+            var buffer = buffers[chunk % ChunksAhead] ??= new byte[bufferBytes];
+            reads.Enqueue(ReadAsync(chunk * header.ChunkBytes, buffer).AsTask());
+            if (reads.Count == ChunksAhead)
+                yield return reads.Dequeue();
+        }
+
+        foreach (var read in reads)
+            yield return read;
+    }
 }

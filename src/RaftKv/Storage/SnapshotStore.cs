@@ -173,7 +173,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
 
     /// <summary>Passes a snapshot's content to a state machine.</summary>
     public ValueTask RestoreAsync(SnapshotId id, ISnapshotRestore restore) => Find(id) is { } file
-        ? new SnapshotChain(file).RestoreAsync(restore)
+        ? new SnapshotChain(file).RestoreAsync(restore, options.Progress)
         : throw new InvariantViolationException("snapshot", $"{id} is not stored");
 
     /// <summary>

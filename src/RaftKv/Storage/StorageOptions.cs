@@ -28,6 +28,12 @@ public sealed record StorageOptions
     /// <summary>Gets the description of a torn write that is about to be cut off.</summary>
     internal Action<string>? TailCut { get; init; }
 
+    /// <summary>Gets the progress of reading the log, and of loading a snapshot.</summary>
+    internal ProgressLog? Progress { get; init; }
+
+    /// <summary>Whether recovered commands are empty, for a caller that only looks for the members.</summary>
+    internal bool SkipsCommands { get; init; }
+
     /// <summary>Throws if a value is out of range.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The message names the option.</exception>
     public void Validate()

@@ -60,7 +60,7 @@ internal sealed class WriteAheadLog
         IDisk disk, StorageOptions options, StorageIdentity identity, IReadOnlyList<long> sequences,
         StopFile stop = default)
     {
-        var recovery = new LogRecovery(disk, identity, stop) { TailCut = options.TailCut };
+        var recovery = new LogRecovery(disk, identity, stop) { Options = options };
         if (sequences.Count == 0)
         {
             recovery.Segments.Add(1);

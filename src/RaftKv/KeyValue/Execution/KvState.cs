@@ -218,11 +218,15 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <param name="key">The key.</param>
     /// <param name="item">Its state; <see langword="null"/> if it is absent.</param>
     /// <param name="lastRecord">Its last record in the history; 0 if there is none.</param>
-    public void Set(KvKey key, KvItem? item, long lastRecord)
+    public void Set(KvKey key, KvItem? item, long lastRecord) =>
+        Set(key, item, item.GetValueOrDefault().Value.Span, lastRecord);
+
+    /// <summary>The same with a value beside the item, which spares a snapshot's reader a copy.</summary>
+    public void Set(KvKey key, KvItem? item, ReadOnlySpan<byte> value, long lastRecord)
     {
         var entry = Store.Find(key);
         Changes++;
-        Work.Copy(item?.Value.Length ?? 0);
+        Work.Copy(value.Length);
         Leases.Move(entry?.Key ?? key, entry?.Lease ?? 0, item?.Lease ?? 0);
         if (entry is not null)
             Exclude(entry);
@@ -238,7 +242,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
 
         if (entry is null)
             Store.Add(entry = new KvEntry(key));
-        entry.Put(state.Value.Span);
+        entry.Put(value);
         entry.SetMetadata(state);
         entry.LastRecord = lastRecord;
         Include(entry);

@@ -192,7 +192,7 @@ internal sealed class HistoryBlock
     }
 
     /// <summary>Allocates the bytes of an empty block.</summary>
-    public void Allocate(int capacity) => _bytes = new byte[capacity];
+    public void Allocate(int capacity) => _bytes = GC.AllocateUninitializedArray<byte>(capacity);
 
     /// <summary>Keeps the old value of the last record outside the block.</summary>
     public void AddSeparateValue(MovableBytes value) => (_separateValues ??= new()).Add(Count - 1, value);

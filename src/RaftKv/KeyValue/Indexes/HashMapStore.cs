@@ -52,7 +52,10 @@ internal sealed class HashMapStore : IKvStore
     {
         var key = entry.Key;
         entry.BucketHash = key.SeededHash;
-        if (Find(key, entry.BucketHash) is not null)
+        // A snapshot's keys come in order, and the search of a bucket would cost each of them cache misses.
+        if (_sorted.EndsBefore(key))
+            _work.Visit();
+        else if (Find(key, entry.BucketHash) is not null)
             throw new ArgumentException("The key is in the store already.", nameof(entry));
         var number = _entries.Add(entry);
         Link(number);

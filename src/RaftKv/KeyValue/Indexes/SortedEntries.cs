@@ -28,6 +28,9 @@ internal sealed class SortedEntries(EntryTable entries, int runLength, WorkMeter
         from slot in Enumerable.Range(0, run.Count)
         select entries[run[slot]];
 
+    /// <summary>Whether all entries have a smaller key.</summary>
+    public bool EndsBefore(KvKey key) => _runs.Count == 0 || entries[_runs[^1][^1]].CompareKeyTo(key) < 0;
+
     /// <summary>Adds an entry. Its key must be absent.</summary>
     public void Add(KvKey key, int number)
     {

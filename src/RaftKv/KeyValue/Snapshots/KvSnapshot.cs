@@ -219,12 +219,11 @@ internal static class KvSnapshot
         if (kind > DeletedKey)
             throw reader.Malformed("kind of change", $"is {kind}");
         var key = reader.Key("key");
-        KvItem? item = null;
-        if (kind == ChangedKey)
-            item = ReadMetadata(ref reader, state, new KvItem(key, block[reader.Bytes("value")].ToArray()));
+        var value = kind == ChangedKey ? block[reader.Bytes("value")] : [];
+        KvItem? item = kind == ChangedKey ? ReadMetadata(ref reader, state, default) : null;
         var lastRecord = (state.Store.Find(key) ?? state.Deleted.Find(key))?.LastRecord ?? 0;
         // If the deletion of a key is compacted, no record is left that would free its entry.
-        state.Set(key, item, lastRecord < state.History.Start ? 0 : lastRecord);
+        state.Set(key, item, value, lastRecord < state.History.Start ? 0 : lastRecord);
         // The key may have taken the memory of compacted records.
         state.TidyHistory();
         return true;

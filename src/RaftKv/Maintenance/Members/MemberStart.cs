@@ -26,7 +26,8 @@ internal static class MemberStart
             options = As(options, plan.IsOfClass ? server : server with { ClusterId = owner.ClusterId }, owner.Node);
             // Members that have lost their data must not take this one for absent while it reads.
             using var listener = new BlankServer(options.Server.Node, platform) { HasSeenCluster = true };
-            var stored = await ReadMembersAsync(owner, server.Storage, platform.Disk);
+            var storage = server.Storage with { SkipsCommands = true, Progress = new(log, platform.Time) };
+            var stored = await ReadMembersAsync(owner, storage, platform.Disk);
             // A server that has replaced another has a new id at the same address.
             if (plan.IsOfClass && owner.Node != server.Replica.Raft.Id
                 && stored?.Find(owner.Node) is { } known && known.Address != server.Address)

@@ -61,7 +61,7 @@ internal sealed partial class NodeDirectory : IDisposable
         if (firstStart.Configuration is not null && NewStorage.HasLostLog(names))
             throw MissingStorageException.OfLostLog();
         await Meter.MeasureAsync(names);
-        var storage = LoggingCuts(_options.Storage, _platform.Logging);
+        var storage = LoggingCuts(_options.Storage, _platform.Logging) with { Progress = new(_log, _platform.Time) };
         var owner = new StorageIdentity(_options.ClusterId, _options.Id);
         _storage = await NodeStorage.OpenAsync(_open, storage, owner, firstStart.IsAllowed);
         if (_storage.WasConverted)

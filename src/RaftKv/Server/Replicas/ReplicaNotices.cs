@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Rpc;
+using RaftKv.Storage;
 
 namespace RaftKv.Server;
 
@@ -17,6 +18,8 @@ internal sealed class ReplicaNotices(
         + "start it with its own volume, or else stop it, remove it and add a new node with a new id";
 
     private readonly ThrottledWarnings _refusals = new(logger, time, "Refused a message from");
+    private readonly ProgressLog _replay = new(logger, time);
+    private readonly (LogIndex Applied, LogIndex Last) _atStart = (raft.AppliedIndex, raft.LastIndex);
     private (Role Role, Term Term, NodeId Leader) _loggedRole;
     private Configuration? _loggedConfiguration;
 
@@ -71,6 +74,7 @@ internal sealed class ReplicaNotices(
     {
         LogRoleChange();
         LogRemoval();
+        LogReplay();
         if (raft.Role == Role.Leader)
             LeaderTurnEnded?.Invoke();
         if (raft.Role == Role.Leader && raft.AppliedIndex < raft.CommitIndex)
@@ -131,6 +135,12 @@ internal sealed class ReplicaNotices(
         Changed?.Invoke();
         if (role.Leader != NodeId.None)
             LeaderFound?.Invoke();
+    }
+
+    private void LogReplay()
+    {
+        if (raft.AppliedIndex < LogIndex.Min(_atStart.Last, raft.CommitIndex))
+            _replay.Report("applying the log", raft.AppliedIndex - _atStart.Applied, _atStart.Last - _atStart.Applied);
     }
 
     private void LogRemoval()
