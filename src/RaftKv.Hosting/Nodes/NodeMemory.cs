@@ -1,4 +1,3 @@
-using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
 using RaftKv.Server;
@@ -47,16 +46,8 @@ internal static class NodeMemory
         };
     }
 
-    /// <summary>Settings for a store that a command reads without a data directory, such as a backup.</summary>
-    public static KvOptions ForReading()
-    {
-        var account = new MemoryAccount(LimitBytes);
-        var values = new ValueMemory(long.MaxValue, static () => new ScratchFile(Path.GetTempFileName()))
-        {
-            Account = account,
-        };
-        return new KvOptions { Memory = account, ValueMemory = values };
-    }
+    /// <summary>Settings for a store that a command only checks and describes, such as a backup.</summary>
+    public static KvOptions ForReading() => new() { ValueMemory = ValueMemory.Discarding() };
 
     /// <summary>A line for the log if the quota is larger than the default; otherwise null.</summary>
     public static string? CapOf(KvOptions store)

@@ -1,6 +1,7 @@
 using System.Globalization;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Nodes;
 using RaftKv.KeyValue;
 using RaftKv.Node.Startup;
 using RaftKv.Server;
@@ -12,7 +13,7 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
 {
     public async Task PrintBackupAsync(string path)
     {
-        var store = new KvStateMachine(new KvOptions());
+        var store = new KvStateMachine(NodeMemory.ForReading());
         var (snapshot, _, _) = await ClusterBackup.ReadAsync(PlainFiles.Of(path, out var name), name, store);
         await PrintAsync(store.State.Class, snapshot.Index, path);
     }

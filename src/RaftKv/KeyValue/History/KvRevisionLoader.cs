@@ -48,6 +48,7 @@ internal sealed class KvRevisionLoader
             record = _state.History.Add(
                 item.ModRevision, key, entry, record, isDelete ? KvChange.Delete : KvChange.Replace);
         _state.Set(key, isDelete ? null : item, record);
+        _state.Memory.MeasureRestore(reservedBytes: 0);
     }
 
     /// <summary>Adds a key that has existed from the beginning, and is in no change.</summary>

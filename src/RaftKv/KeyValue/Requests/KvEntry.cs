@@ -175,7 +175,9 @@ internal sealed class KvEntry
     /// <summary>Lets the value move to the disk, unless it is short.</summary>
     public void LetMove(ScratchSpace? space)
     {
-        if (space is not null && Movable is null && _length >= space.Memory.SmallestBytes)
+        if (space is null || Movable is not null || _length < space.Memory.SmallestBytes)
+            return;
+        if (!space.Memory.Discards || !KeyBytes.StartsWith(KvKey.InternalPrefix))
             _value = new MovableBytes(space, Buffer, _length);
     }
 

@@ -26,6 +26,8 @@ internal sealed class KvSnapshotCut : IOptionalCut
 
     public KvSnapshotCut(KvState state, bool isChanges, bool isOptional = false)
     {
+        if (state.Scratch is { Memory.Discards: true })
+            throw new InvalidOperationException("A store that has discarded its values cannot be saved.");
         _state = state;
         var changedLeases = isChanges && SnapshotParts.AreIn(state) ? state.Leases.Changes : null;
         var leases = changedLeases?.Count ?? state.Leases.Count;

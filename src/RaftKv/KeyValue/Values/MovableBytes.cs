@@ -165,7 +165,7 @@ internal sealed class MovableBytes
 
     private void WriteFile(byte[] buffer)
     {
-        if (_space.IsClosed)
+        if (_space.IsClosed || _space.Memory.Discards)
             return;
         var bytes = buffer.AsSpan(_start, _length);
         _checksum = XxHash3.HashToUInt64(bytes);
@@ -181,6 +181,12 @@ internal sealed class MovableBytes
 
     private void ReadFile(Span<byte> bytes)
     {
+        if (_space.Memory.Discards)
+        {
+            bytes.Clear();
+            return;
+        }
+
         _space.Read(_extent!.Value, bytes);
         if (XxHash3.HashToUInt64(bytes) != _checksum)
             throw new IOException($"{_space}: the disk returned other bytes than were written.");

@@ -40,6 +40,9 @@ public sealed class ValueMemory(
 
     internal int SmallestBytes => smallestBytes;
 
+    /// <summary>Whether this is <see cref="Discarding"/>.</summary>
+    internal bool Discards { get; private init; }
+
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>The account of the node. Values move to the disk earlier if other uses need the memory.</summary>
@@ -54,6 +57,13 @@ public sealed class ValueMemory(
     internal bool NeedsEvictor => Bytes > Account.ValueCapacityBytes || _unchecked is not null;
 
     private long CapacityBytes => Math.Min(maxBytes, Account.ValueCapacityBytes);
+
+    /// <summary>
+    /// Creates the memory for a store that is only checked and measured. Long values and old history need neither
+    /// memory nor a file, and read as zeros. Sizes, hashes and the cluster's own keys stay right.
+    /// </summary>
+    internal static ValueMemory Discarding() =>
+        new(maxBytes: 0, static () => throw new NotSupportedException()) { Discards = true };
 
     internal IScratchFile CreateFile() => createFile();
 
