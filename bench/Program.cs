@@ -13,7 +13,8 @@ const string Usage = """
                                      The default is 1024:1000000 600 300. Without KEYS, it writes until they refuse
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
-                                     and parts (leader, single, follower, failover, kubernetes, narrow, long).
+                                     and parts (leader, single, follower, failover, kubernetes, narrow, long,
+                                     restart, join).
                                      The absolute path of another build adds that to the systems
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
                                      CASE: renewals, fleet, watchers or delete

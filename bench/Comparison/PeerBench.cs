@@ -10,8 +10,10 @@ namespace RaftKv.Bench.Comparison;
 internal static class PeerBench
 {
     private static readonly string[] _systems = ["clerk", "api", "etcd", "redis"];
-    private static readonly string[] _parts =
-        ["leader", "single", "follower", "failover", "kubernetes", "narrow", "long"];
+    private static readonly string[] _ofSmallStore =
+        ["leader", "single", "follower", "failover", "kubernetes", "narrow"];
+    private static readonly string[] _ofLargeStore = ["restart", "join"];
+    private static readonly string[] _parts = [.. _ofSmallStore, "long", .. _ofLargeStore];
     private static readonly string[] _operations = ["put", "get"];
     private static readonly LongValueRun[] _longValues = [new(16, callers: 16), new(256, callers: 8)];
 
@@ -57,7 +59,7 @@ internal static class PeerBench
     private static async IAsyncEnumerable<(string Peer, Row Row)> MeasureAsync(
         Peer[] peers, string[] parts, string[] operations)
     {
-        foreach (var peer in parts is ["long"] ? [] : peers)
+        foreach (var peer in parts.Intersect(_ofSmallStore).Any() ? peers : [])
         {
             await using var run = new PeerRun(peer);
             await foreach (var row in run.MeasureAsync(parts, operations))
@@ -68,6 +70,13 @@ internal static class PeerBench
         {
             foreach (var result in await run.MeasureAsync([.. peers.Where(peer => peer.HasEtcdApi)], operations))
                 yield return result;
+        }
+
+        foreach (var peer in parts.Intersect(_ofLargeStore).Any() ? peers.Where(peer => peer.HasEtcdApi) : [])
+        {
+            using var run = new RecoveryRun(peer.EtcdCommand!);
+            await foreach (var row in run.MeasureAsync(parts))
+                yield return (peer.Name, row);
         }
     }
 

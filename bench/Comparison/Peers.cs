@@ -34,7 +34,10 @@ internal sealed record Peer(
     public bool Replicates { get; init; } = true;
 
     /// <summary>Whether the clients call the etcd API.</summary>
-    public bool HasEtcdApi { get; init; }
+    public bool HasEtcdApi => EtcdCommand is not null;
+
+    /// <summary>The command that takes etcd's flags; <see langword="null"/> without the etcd API.</summary>
+    public string[]? EtcdCommand { get; init; }
 
     /// <summary>Three nodes of RaftKv, with its own protocol.</summary>
     /// <param name="program">The program of a node.</param>
@@ -57,7 +60,7 @@ internal sealed record Peer(
         Name = "RaftKv, etcd API",
         Start = servers => servers.Serve(program, hasEtcdApi: true, _timeouts),
         Connect = (members, _) => ConnectToEtcdApi(members),
-        HasEtcdApi = true,
+        EtcdCommand = [program, "etcd"],
     };
 
     /// <summary>Three members of etcd.</summary>
@@ -66,7 +69,7 @@ internal sealed record Peer(
         servers => servers.StartEtcd("--heartbeat-interval", $"{Heartbeat}", "--election-timeout", $"{Election}"),
         (members, _) => ConnectToEtcdApi(members))
     {
-        HasEtcdApi = true,
+        EtcdCommand = ["etcd"],
     };
 
     /// <summary>One Redis that flushes each write. It does not replicate.</summary>
