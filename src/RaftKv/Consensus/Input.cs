@@ -141,7 +141,7 @@ public readonly record struct Input
     /// </summary>
     public InstallSnapshot Chunk => _rest is PieceRead read ? read.Chunk : default;
 
-    /// <summary>The most bytes in flight, for a read of a snapshot or of the spill. One message always may be.</summary>
+    /// <summary>The most bytes in flight, for a read of a snapshot or a spill. One message always may be.</summary>
     internal long WindowBytes => _number;
 
     /// <summary>The offset of the next missing byte, for <see cref="InputKind.SnapshotStored"/>.</summary>

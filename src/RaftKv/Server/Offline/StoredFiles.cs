@@ -74,8 +74,8 @@ internal sealed class StoredFiles : IDisposable
             var newest = await OpenAsync(index);
             for (var file = newest; !file.IsFull; file = file.Base)
                 file.Base = await OpenAsync(file.Header.Base);
-            // Without a class's code, nobody reads a key. The directory may be that of a store beyond the memory.
-            var values = hosted is null or OpaqueClass ? ValueMemory.Discarding() : null;
+            // Without a class, nobody applies a command. The directory may be that of a store beyond the memory.
+            var values = hosted is null ? ValueMemory.Discarding() : null;
             var store = new KvStateMachine(new KvOptions { Class = hosted, ValueMemory = values });
             await new SnapshotChain(newest).RestoreAsync(new ReplicaRestore(store.BeginRestore()));
             return store;
