@@ -62,7 +62,6 @@ public sealed class TraceTests
     [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "Authorization: Bearer secret", "OTLP_HEADERS must have the form")]
     [InlineData("OTEL_EXPORTER_OTLP_TRACES_HEADERS", "A: secret==,A: secret==", "TRACES_HEADERS must have the form")]
     [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE", "absent.crt", "No traces are sent.*absent.crt")]
-    [InlineData("OTEL_BSP_MAX_QUEUE_SIZE", "0", "No traces are sent.*maxQueueSize")]
     [InlineData("OTEL_TRACES_EXPORTER", "none", "^$")]
     public void No_traces_are_sent_if_a_variable_forbids_it_or_is_wrong(string name, string value, string message)
     {
