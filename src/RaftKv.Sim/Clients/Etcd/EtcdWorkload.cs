@@ -291,6 +291,9 @@ internal sealed class EtcdWorkload : IWorkload
         }
 
         await operation.CallAsync(keys.Compaction(Math.Min(_witness.Revision, _judgedRevision)));
+        // The check of hashes does not follow an operator's upgrades and restores.
+        if (_notes.Configuration.Operator is null && operation.OneIn(4))
+            await operation.CallAsync(new HashKVRequest { Revision = operation.OldestRevision() });
         await reading;
     }
 

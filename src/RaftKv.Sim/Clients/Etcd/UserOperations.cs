@@ -48,7 +48,7 @@ internal sealed class UserOperations(Operation operation)
 
         if (operation.OneIn(5) && operation.Recent(operation.Notes.Grants, 4) is { } grant)
         {
-            await ChangeGrantAsync(grant.Name, grant.Perm);
+            await ChangeNeighboursAsync(grant.Name, grant.Perm);
             return;
         }
 
@@ -116,29 +116,33 @@ internal sealed class UserOperations(Operation operation)
         await end;
     }
 
-    /// <summary>Changes or revokes a permission that a role has got, often beside one that shares a bound.</summary>
-    private async Task ChangeGrantAsync(string role, Permission held)
+    /// <summary>Gives a role a permission that shares a bound with one that it has got, and changes both.</summary>
+    private async Task ChangeNeighboursAsync(string role, Permission held)
     {
-        if (operation.OneIn(2))
-        {
-            var neighbour = operation.OneIn(3)
-                ? new Permission(Permission()) { RangeEnd = held.RangeEnd }
-                : new Permission(Permission()) { Key = held.Key };
-            await GrantAsync(neighbour);
-            held = operation.Pick(held, neighbour);
-        }
-
-        var revocation = new AuthRoleRevokePermissionRequest { Role = role, Key = held.Key, RangeEnd = held.RangeEnd };
+        var neighbour = Permission();
         if (operation.OneIn(4))
-            await operation.CallAsync(revocation, Login.Root);
+            neighbour.RangeEnd = held.RangeEnd;
         else
-            await GrantAsync(new Permission(held) { PermType = Permission().PermType });
+            neighbour.Key = held.Key;
+        await GrantAsync(role, neighbour);
+        await ChangeAsync(role, neighbour);
+        await ChangeAsync(role, held);
+    }
 
-        async Task GrantAsync(Permission permission)
-        {
-            var request = new AuthRoleGrantPermissionRequest { Name = role, Perm = permission };
-            Note(await operation.CallAsync(request, Login.Root));
-        }
+    /// <summary>Gives a range another right, or revokes it.</summary>
+    private Task ChangeAsync(string role, Permission held)
+    {
+        Right[] others = [.. Enum.GetValues<Right>().Except([held.PermType])];
+        var revocation = new AuthRoleRevokePermissionRequest { Role = role, Key = held.Key, RangeEnd = held.RangeEnd };
+        return operation.OneIn(6)
+            ? operation.CallAsync(revocation, Login.Root)
+            : GrantAsync(role, new Permission(held) { PermType = operation.Pick<Right>(others) });
+    }
+
+    private async Task GrantAsync(string role, Permission permission)
+    {
+        var request = new AuthRoleGrantPermissionRequest { Name = role, Perm = permission };
+        Note(await operation.CallAsync(request, Login.Root));
     }
 
     private AuthUserAddRequest Add(string name) => name == "zoë" && operation.OneIn(3)
