@@ -44,6 +44,7 @@ internal static class NodeExamples
         raftkv client demo --clients 3 --history demo.jsonl
         raftkv snapshot verify backups/monday
         raftkv snapshot restore backups/monday --config node.json
+        raftkv snapshot convert backups/monday backups/sharded --shards 64
         raftkv init --config node.json
         raftkv serve --config node.json
         raftkv serve --config node4.json --join

@@ -61,6 +61,7 @@ internal sealed class OperatorProcedures
             (6, shards.Change),
             (2, loss.Replace),
             (4, damage.Damage),
+            (2, new ConversionProcedures(_site, _backups).Convert),
             (2, _restarts.Restart),
             // A restore or a recovery upgrades all nodes at once, so this must often come first.
             (_settings.VariesOrder ? 30 : 6, _restarts.Upgrade),

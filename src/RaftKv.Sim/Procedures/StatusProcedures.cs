@@ -55,6 +55,11 @@ internal sealed class StatusProcedures(Site site)
                 falseAlarm ??= FindFalseAlarm(reported, running);
         }
 
+        var stopped = ShardNames.Of(status.Shards.Where(shard => !shard.HasMajority).Select(shard => shard.Shard));
+        Promise.Health.Require(
+            status.Shards.All(shard => shard.HasMajority)
+            || status.Problem()?.Contains($"{stopped}:", StringComparison.Ordinal) == true,
+            $"`client status` does not name {stopped} without a majority");
         return falseAlarm;
 
         bool HasRow(Machine node) => status.First.Answers.Any(

@@ -290,8 +290,9 @@ public sealed class StatusReportTests
         new NodeId(id), role, new Term(7), new NodeId(leader), new LogIndex(applied), new LogIndex(applied), _members,
         new LogIndex(5));
 
-    private void Answer(string address, ServerStatus status) => _report.First.Add([new ServerAnswer(address, status, null)]);
+    private void Answer(string address, ServerStatus status) =>
+        _report.First.Add([new ServerAnswer(address, status, null)]);
 
     private void Fail(string address, string why, TlsFault tlsFault = TlsFault.None) =>
-        _report.First.Add([new ServerAnswer(address, null, new ClerkUnavailableException(why) { TlsFault = tlsFault })]);
+        _report.First.Add([new(address, null, new ClerkUnavailableException(why) { TlsFault = tlsFault })]);
 }

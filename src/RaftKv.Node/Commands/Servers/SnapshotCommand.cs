@@ -24,6 +24,7 @@ internal static class SnapshotCommand
         CreateSave(options),
         CreateVerify(),
         CreateRestore(),
+        ConvertCommand.Create(),
     };
 
     /// <summary>Creates the option with which a restore and a recovery move the revision.</summary>
