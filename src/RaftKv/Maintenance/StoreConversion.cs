@@ -168,7 +168,8 @@ internal sealed class StoreConversion : IDisposable
             var id = old.Id;
             for (var attempt = 1UL; source.State.Leases.Contains(id) || target.Leases.Contains(id); attempt++)
                 id = ShardLeases.IdIn(shard, shards, HashMixer.Mix((ulong)old.Id, attempt), long.IsOddInteger(old.Id));
-            _loader.AddLease(id, (long)old.Ttl.TotalMilliseconds, (long)old.Remaining.TotalMilliseconds);
+            // A shard's time begins at 0, and no lease of a snapshot may end then.
+            _loader.AddLease(id, (long)old.Ttl.TotalMilliseconds, Math.Max(1, (long)old.Remaining.TotalMilliseconds));
             return id;
         }
     }

@@ -94,7 +94,7 @@ public sealed class ConversionScenarios
         await conversion.WriteAsync(disk, "backup", Shards);
     }
 
-    /// <summary>Makes a backup whose keys have one lease, with 2 of 9 seconds left.</summary>
+    /// <summary>Makes a backup whose keys have one lease of 9 seconds, which is overdue.</summary>
     private static async Task<IDisk> SaveAsync(Rig rig, long lease, params KvKey[] keys)
     {
         var store = new KvStateMachine(new KvOptions());
@@ -102,6 +102,7 @@ public sealed class ConversionScenarios
         loader.AddLease(lease, ttlMs: 9_000, remainingMs: 2_000);
         foreach (var key in keys)
             loader.Add(new KvItem(key, default) { CreateRevision = 2, ModRevision = 2, Version = 1, Lease = lease });
+        store.State.Sessions.Advance(timeMs: 3_000, isOfFirstRelease: false);
         var disk = rig.NewDisk();
         var members = new LabCluster(rig, 1).Founders;
         await BackupWriter.WriteGroupAsync(disk, "backup", GroupId.First, new(new(9), new(1)), members, store);

@@ -55,9 +55,11 @@ internal sealed class ConvertedStore(KvStateMachine old)
     {
         var key = $"key {item.Key.Quoted()} = '{Encoding.Latin1.GetString(item.Value.Span)}', revisions "
             + $"{item.CreateRevision} to {item.ModRevision}, version {item.Version}";
-        return LeaseOf(store, item.Lease) is { } lease
-            ? $"{key}, lease with the lowest bit {lease.Id & 1} and {lease.Remaining} of {lease.Ttl}"
-            : key;
+        if (LeaseOf(store, item.Lease) is not { } lease)
+            return key;
+        // An overdue lease gets the shortest time that a snapshot can store.
+        var remainingMs = Math.Max(1, (long)lease.Remaining.TotalMilliseconds);
+        return $"{key}, lease with the lowest bit {lease.Id & 1} and {remainingMs} ms of {lease.Ttl}";
     }
 
     private static List<KvItem> ItemsOf(KvStateMachine store)
