@@ -52,5 +52,7 @@ internal sealed class StoreOwner(
             MaxStoreBytes = settings.IsController ? machine.QuotaBytes : settings.Limits.MaxStoreBytes,
             Sessions = machine.SessionCount,
             MaxSessions = settings.Limits.MaxSessions,
+            ShardMemoryBytes = memory.ShardBytes,
+            NodeMemoryBytes = settings.IsController ? account.LimitBytes : 0,
         };
 }
