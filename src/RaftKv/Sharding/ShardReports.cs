@@ -7,7 +7,7 @@ namespace RaftKv.Sharding;
 internal static class ShardReports
 {
     /// <summary>With fewer copies, a shard has no majority after the loss of one node.</summary>
-    private const int SafeCopies = 3;
+    public const int SafeCopies = 3;
 
     /// <summary>The warnings about the numbers of copies in the next map.</summary>
     public static IEnumerable<string> CopyWarnings(ShardMap map, ShardMap next)

@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using RaftKv.Client;
+using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Http;
 using RaftKv.Scenarios.Node;
@@ -27,6 +28,7 @@ public sealed class ShardViewScenarios
         Assert.Equal(["NODE", "1", "2", "3", "4", "5"], report.Rows().Select(row => row[0]));
         Assert.Equal(["SHARDS", "4", "2", "2", "2", "2"], report.Rows().Select(row => row[^2]));
         Assert.Equal(["storage", "storage"], report.Rows().Skip(4).Select(row => row[2]));
+        Assert.All(nodes[3].Shards!.Shards, shard => Assert.Equal(4, shard.Memory.SmallestVoter.Member.Value));
         var json = JsonNode.Parse(report.ToJson())!;
         Assert.Equal("[1,4,5]", json["groups"]![1]!["voters"]!.ToJsonString());
         Assert.Equal(Shards, json["nodes"]!.AsArray().Sum(node => node!["leads"]!.AsArray().Count));
@@ -79,6 +81,20 @@ public sealed class ShardViewScenarios
 
         Assert.Equal([2], report.Map!.Shards[0]);
         Assert.Null(report.Problem());
+    }, seeds: 1);
+
+    [Fact]
+    public void The_shards_of_a_node_fill_its_quota_together() => Run(lab =>
+    {
+        var nodes = lab.Found(1, Shards);
+        var store = new KvOptions { Memory = new(64 << 20), Limits = new() { MaxStoreBytes = 100 << 10 } };
+        nodes[0].Configure = options => options with { Server = options.Server with { KeyValue = store } };
+        Serve(nodes);
+        lab.PutAll(nodes, new string('v', 2_000));
+
+        var remark = Assert.Single(Status(lab, nodes[0]).Remarks());
+
+        Assert.Matches(@"^node 1: its shards take 8\d of 100 KiB \(8\d % of the quota\); delete keys", remark);
     }, seeds: 1);
 
     [Fact]

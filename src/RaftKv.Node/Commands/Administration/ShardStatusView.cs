@@ -6,9 +6,6 @@ namespace RaftKv.Node.Commands;
 /// <summary>What <c>client status</c> shows of shards. Operators know nodes, so it names no id of a replica.</summary>
 internal sealed class ShardStatusView(StoreStatus store)
 {
-    /// <summary>Before this release, a controller reports its own limit instead of the node's quota.</summary>
-    private static readonly Version _firstWithQuota = new(0, 10, 0);
-
     /// <summary>The controller and the shards.</summary>
     public IEnumerable<StatusDocument.Group> Groups =>
         from status in store.Shards.Prepend(store.First)
@@ -24,7 +21,8 @@ internal sealed class ShardStatusView(StoreStatus store)
     public ServerStatus TotalOf(ServerStatus node)
     {
         ServerStatus[] copies = [.. CopiesOn(node.Id).Select(copy => copy.Server)];
-        var knowsQuota = Version.TryParse(node.Release.Split('-')[0], out var release) && release >= _firstWithQuota;
+        // A controller of an older release reports neither the memory nor the quota of its node.
+        var knowsQuota = node.NodeMemoryBytes > 0;
         return node with
         {
             StoreBytes = copies.Sum(copy => copy.StoreBytes),

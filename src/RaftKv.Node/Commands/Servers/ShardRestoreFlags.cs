@@ -2,14 +2,14 @@ using System.CommandLine;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
+using RaftKv.Sharding;
 
 namespace RaftKv.Node.Commands;
 
 /// <summary>The part of <c>snapshot restore</c> that places shards.</summary>
 internal sealed class ShardRestoreFlags
 {
-    /// <summary>The fewest copies that survive the failure of a node.</summary>
-    private const int SafeCopies = 3;
+    private const int SafeCopies = ShardReports.SafeCopies;
 
     private readonly Option<int?> _copies = NumberOption.CreateOptional(
         "--copies", "The copies of each shard, the same on all nodes. By default, as many as it had.", 1,

@@ -7,7 +7,7 @@ namespace RaftKv.Server;
 internal sealed class VoterMemory(Raft raft, MemoryAccount own, PeerLinks links, RaftNodeOptions options)
 {
     /// <summary>Finds that voter. One that is absent, or reports no limit, does not count.</summary>
-    /// <returns>The voter and its limit. The limit is 0 if no voter has one.</returns>
+    /// <returns>The voter's node and its limit. The limit is 0 if no voter has one.</returns>
     public (NodeId Member, long Bytes) Smallest()
     {
         var smallest = (Member: raft.Id, Bytes: own.LimitBytes);
@@ -20,7 +20,7 @@ internal sealed class VoterMemory(Raft raft, MemoryAccount own, PeerLinks links,
                 smallest = (member, bytes);
         }
 
-        return smallest;
+        return (options.NodeOf(smallest.Member), smallest.Bytes);
     }
 
     private NodeId? PresentVoterOn(NodeId node)
