@@ -58,8 +58,9 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         var end = life is null ? 0 : (now + absolute)?.ToUnixTimeMilliseconds() ?? long.MaxValue;
         BinaryPrimitives.WriteInt64LittleEndian(stored, end);
         var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
-        var grant = life is { } time ? Clerk.GrantRequest(time, id) : null;
-        await WaitAsync(ReplaceAsync(KvRequest.Put(KeyOf(key), stored), grant, token), token).OnLoopOrPool();
+        var put = KvRequest.Put(KeyOf(key), stored);
+        var grant = life is { } time ? Clerk.GrantRequestFor(put.Key, time, id) : null;
+        await WaitAsync(ReplaceAsync(put, grant, token), token).OnLoopOrPool();
     }
 
     public async Task RemoveAsync(string key, CancellationToken token = default) =>

@@ -10,7 +10,11 @@ internal sealed class RaftKvConfigurationProvider(
     Clerk clerk, ClerkOptions options, string prefix, OptionalWait? optional, SettingsLog log)
     : ConfigurationProvider, IDisposable
 {
+    /// <summary>Stands for the revision of keys from several shards, which have none in common.</summary>
+    private const long NoCommonRevision = -1;
+
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(5);
 
     private readonly KvScan _range = new() { Prefix = prefix };
     private readonly CancellationTokenSource _stop = new();
@@ -19,8 +23,11 @@ internal sealed class RaftKvConfigurationProvider(
     private long _reads;
     private long _shownRead;
     private List<KvItem> _shown = [];
+    private bool _hasWarnedOfShards;
 
     public SettingsLog Log => log;
+
+    private bool SpansShards => clerk.HasShards && ShardKeys.AnchorOf(_range) is null;
 
     public override void Load()
     {
@@ -90,7 +97,7 @@ internal sealed class RaftKvConfigurationProvider(
             var page = await clerk.ScanAsync(range, _stop.Token);
             items.AddRange(page.Items);
             if (page.Next is null)
-                return ([.. items.OrderBy(item => item.ModRevision)], page.Revision);
+                return ([.. items.OrderBy(item => item.ModRevision)], SpansShards ? NoCommonRevision : page.Revision);
             range = range with { From = page.Next, Revision = page.Revision };
         }
     }
@@ -112,10 +119,33 @@ internal sealed class RaftKvConfigurationProvider(
 
             // The store may have been restored or founded again. Its revisions then say nothing about our keys.
             (var items, revision) = await ScanAsync();
-            if (!items.SequenceEqual(_shown, EqualityComparer<KvItem>.Create(AreEqual)))
+            if (revision == NoCommonRevision || !AreShown(items))
                 return;
         }
     }
+
+    /// <summary>Completes when keys that cannot be watched have changed, or can be watched again.</summary>
+    private async Task PollForChangeAsync()
+    {
+        if (!_hasWarnedOfShards)
+        {
+            log.Reload(
+                $"the settings '{prefix}' are in all shards, so they are read every {_pollInterval.Seconds} s, and "
+                + "only while all shards answer. To have them watched, use a prefix with text in braces, such as "
+                + "'{config}/'");
+        }
+
+        _hasWarnedOfShards = true;
+        while (SpansShards)
+        {
+            await Task.Delay(_pollInterval, _stop.Token);
+            var (items, _) = await ScanAsync();
+            if (!AreShown(items))
+                return;
+        }
+    }
+
+    private bool AreShown(List<KvItem> items) => items.SequenceEqual(_shown, EqualityComparer<KvItem>.Create(AreEqual));
 
     /// <param name="revision">The revision of the present data; 0: nothing has been read yet.</param>
     private async Task WatchAsync(long revision)
@@ -125,7 +155,9 @@ internal sealed class RaftKvConfigurationProvider(
         {
             try
             {
-                if (revision != 0)
+                if (revision == NoCommonRevision)
+                    await PollForChangeAsync();
+                else if (revision != 0)
                     await AwaitChangeAsync(revision);
                 revision = await ReadAsync();
                 if (isFailing)

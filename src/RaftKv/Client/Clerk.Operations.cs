@@ -102,9 +102,18 @@ public sealed partial class Clerk
         AskAsync(GrantRequest(time, id), static result => result.Leases![0], cancellationToken);
 
     /// <inheritdoc/>
+    public ValueTask<KvLease> GrantLeaseForAsync(
+        KvKey key, TimeSpan time, CancellationToken cancellationToken = default) =>
+        AskAsync(GrantRequestFor(key, time), static result => result.Leases![0], cancellationToken);
+
+    /// <inheritdoc/>
     public async ValueTask<ClerkLease> HoldLeaseAsync(TimeSpan time, CancellationToken cancellationToken = default) =>
-        new(await OnLoopAsync(() => KeptLease.GrantAsync(
-            this, time, timeout: null, waiterPermits: null, cancellationToken)).OnLoopOrPool());
+        new(await HoldAsync(GrantRequest(time, id: 0), cancellationToken).OnLoopOrPool());
+
+    /// <inheritdoc/>
+    public async ValueTask<ClerkLease> HoldLeaseForAsync(
+        KvKey key, TimeSpan time, CancellationToken cancellationToken = default) =>
+        new(await HoldAsync(GrantRequestFor(key, time), cancellationToken).OnLoopOrPool());
 
     /// <inheritdoc/>
     public ValueTask<TimeSpan?> KeepLeaseAsync(long id, CancellationToken cancellationToken = default) =>
@@ -176,6 +185,13 @@ public sealed partial class Clerk
     internal static KvRequest GrantRequest(TimeSpan time, long id) =>
         KvRequest.GrantLease(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)), id);
 
+    /// <summary>The request for a lease in the shard of a key. Shards keep only the lowest bit of the id.</summary>
+    internal static KvRequest GrantRequestFor(KvKey key, TimeSpan time, long id = 0)
+    {
+        ClerkArguments.RequireSendable(key);
+        return GrantRequest(time, id) with { ForKey = key };
+    }
+
     /// <summary>Executes a request with a time-out, unless that of the options is shorter.</summary>
     internal ValueTask<KvResult> ExecuteWithinAsync(
         KvRequest request, TimeSpan? timeout, CancellationToken cancellationToken, ReadOptions? reads = null) =>
@@ -192,6 +208,9 @@ public sealed partial class Clerk
     internal bool HasTimedOut(long began) =>
         _options.OperationTimeout != Timeout.InfiniteTimeSpan
         && Time.GetElapsedTime(began) >= _options.OperationTimeout;
+
+    private Task<KeptLease> HoldAsync(KvRequest grant, CancellationToken cancellationToken) =>
+        OnLoopAsync(() => KeptLease.GrantAsync(this, grant, timeout: null, waiterPermits: null, cancellationToken));
 
     /// <summary>Invalid arguments throw at once. All other errors come from the task.</summary>
     private ValueTask<T> AskAsync<T>(KvRequest request, Func<KvResult, T> answer, CancellationToken cancellationToken)

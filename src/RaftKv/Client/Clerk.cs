@@ -53,7 +53,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
         };
         _loop = new ClerkLoop(_platform);
         _store = new GroupClient(_platform, options, address => open(_platform, address, options));
-        _shards = new ShardRouter(_platform, options, _loop, _store, address => Open(_platform, address, options));
+        _shards = new ShardRouter(_platform, options, _loop, _store);
         _operations = new OperationRunner(_platform, options, _loop, _store, _shards);
         _administration = new AdministrationCalls(_platform.Time, options, _loop, _store);
         _lockWaiters = new LockWaiters(options.Rpc.MaxRequestsInFlight);
@@ -73,13 +73,16 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
             to == address ? new LocalChannel(on, server, Open(on, to, with), with.LocalProgress) : Open(on, to, with));
 
     /// <summary>How many requests this Clerk has retried, at the same or another server. For metrics.</summary>
-    public long Retries => _store.Attempts.Retries;
+    public long Retries => _store.Attempts.Retries + _shards.Retries;
 
     /// <summary>How long a server may keep a request of a watch without an answer.</summary>
     internal static TimeSpan WatchTurn => TimeSpan.FromSeconds(10);
 
     /// <summary>The group of the store.</summary>
     internal GroupId Group => _options.Group;
+
+    /// <summary>Whether an earlier answer has shown that the store has shards.</summary>
+    internal bool HasShards => _shards.IsSharded;
 
     /// <summary>The servers that the options name.</summary>
     internal IReadOnlyList<string> Endpoints => _options.Endpoints;

@@ -91,7 +91,9 @@ public interface IClerk
     /// <param name="time">How long the lease lives without renewal. It is rounded up to whole milliseconds.</param>
     /// <param name="id">The id; 0: the store chooses one.</param>
     /// <param name="cancellationToken">Ends the call.</param>
-    /// <exception cref="KvRejectedException">A lease with this id exists.</exception>
+    /// <exception cref="KvRejectedException">
+    /// A lease with this id exists. Or the store has shards, and so needs <see cref="GrantLeaseForAsync"/>.
+    /// </exception>
     ValueTask<KvLease> GrantLeaseAsync(
         TimeSpan time, long id = 0, CancellationToken cancellationToken = default);
 
@@ -99,6 +101,27 @@ public interface IClerk
     /// <param name="time">The time to live. Choose several election timeouts, to survive a change of leader.</param>
     /// <param name="cancellationToken">Ends the call, but not the lease.</param>
     ValueTask<ClerkLease> HoldLeaseAsync(TimeSpan time, CancellationToken cancellationToken = default);
+
+    /// <summary>Like <see cref="GrantLeaseAsync"/>, but works with and without shards.</summary>
+    /// <param name="key">
+    /// A key that you will put with the lease. With shards, further keys need the same text in braces as this one.
+    /// </param>
+    /// <param name="time">How long the lease lives without renewal. It is rounded up to whole milliseconds.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    async ValueTask<KvLease> GrantLeaseForAsync(
+        KvKey key, TimeSpan time, CancellationToken cancellationToken = default)
+    {
+        var granted = await ExecuteAsync(Clerk.GrantRequestFor(key, time), cancellationToken).OnLoopOrPool();
+        return granted.Leases![0];
+    }
+
+    /// <summary>Like <see cref="HoldLeaseAsync"/>, but works with and without shards.</summary>
+    /// <remarks>A class that wraps a Clerk must forward this method, because the default ignores the key.</remarks>
+    /// <param name="key">See <see cref="GrantLeaseForAsync"/>.</param>
+    /// <param name="time">The time to live. Choose several election timeouts, to survive a change of leader.</param>
+    /// <param name="cancellationToken">Ends the call, but not the lease.</param>
+    ValueTask<ClerkLease> HoldLeaseForAsync(KvKey key, TimeSpan time, CancellationToken cancellationToken = default) =>
+        HoldLeaseAsync(time, cancellationToken);
 
     /// <summary>Gives a lease its full time again. Do so at least every third of it.</summary>
     /// <returns>The time that it has; <see langword="null"/> if the lease has ended.</returns>
@@ -147,7 +170,10 @@ public interface IClerk
         KvScan range, long fromRevision, TimeSpan wait, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a lock, and waits while others have it.</summary>
-    /// <param name="name">The name. The keys of the lock begin with it and a slash.</param>
+    /// <param name="name">
+    /// The name. The keys of the lock begin with it and a slash. With shards, a name without text in braces gets a tag
+    /// of 10 bytes in front.
+    /// </param>
     /// <param name="time">
     /// After this time without an answer from a server, others get the lock. Default 10 s. Choose several election
     /// timeouts, so that the lock survives a change of leader.
@@ -157,7 +183,7 @@ public interface IClerk
         KvKey name, TimeSpan? time = null, CancellationToken cancellationToken = default);
 
     /// <summary>Takes a lock if it becomes free in time.</summary>
-    /// <param name="name">The name. The keys of the lock begin with it and a slash.</param>
+    /// <param name="name">See <see cref="LockAsync"/>.</param>
     /// <param name="wait">How long to wait while others have it.</param>
     /// <param name="time">See <see cref="LockAsync"/>.</param>
     /// <param name="cancellationToken">Ends the call.</param>

@@ -56,15 +56,15 @@ internal sealed class KeptLease
 
     /// <summary>Creates a lease. Call this on the Clerk's loop.</summary>
     /// <param name="clerk">The Clerk.</param>
-    /// <param name="ttl">The time to live.</param>
+    /// <param name="grant">The request for the lease.</param>
     /// <param name="timeout">The time-out of the request; <see langword="null"/>: that of the options.</param>
     /// <param name="waiterPermits">Limits the later requests until <see cref="EndWaiting"/>.</param>
     /// <param name="cancellationToken">Ends the call, but not the lease.</param>
     public static async Task<KeptLease> GrantAsync(
-        Clerk clerk, TimeSpan ttl, TimeSpan? timeout, Permits? waiterPermits, CancellationToken cancellationToken)
+        Clerk clerk, KvRequest grant, TimeSpan? timeout, Permits? waiterPermits, CancellationToken cancellationToken)
     {
         var asked = clerk.Time.GetTimestamp();
-        var granted = await clerk.ExecuteWithinAsync(Clerk.GrantRequest(ttl, id: 0), timeout, cancellationToken);
+        var granted = await clerk.ExecuteWithinAsync(grant, timeout, cancellationToken);
         return new KeptLease(clerk, granted.Leases![0], asked, waiterPermits);
     }
 

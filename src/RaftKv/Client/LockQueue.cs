@@ -48,12 +48,12 @@ internal sealed class LockQueue(Clerk clerk, LockWaiters waiters)
         {
             if (Deadline.Until(clerk.Time, end) == TimeSpan.Zero)
                 lateLeases++;
-            if (await EnterAsync(claim, time) is not var (lease, token))
+            if (await EnterAsync(claim, time) is not var (queue, lease, token))
                 continue;
             var isTaken = false;
             try
             {
-                if (await WaitAsync(claim, lease, token) is not { IsQueued: true } position || !lease.IsAlive)
+                if (await WaitAsync(claim, queue, lease, token) is not { IsQueued: true } position || !lease.IsAlive)
                     continue;
                 isTaken = position.Before is null;
                 return isTaken ? (lease, token) : null;
@@ -75,16 +75,20 @@ internal sealed class LockQueue(Clerk clerk, LockWaiters waiters)
 
     /// <summary>Creates the caller's lease and its key.</summary>
     /// <returns><see langword="null"/> if the lease has ended before the key arrived.</returns>
-    private async Task<(KeptLease Lease, long Token)?> EnterAsync(Claim claim, TimeSpan time)
+    private async Task<(KvKey Queue, KeptLease Lease, long Token)?> EnterAsync(Claim claim, TimeSpan time)
     {
         using var permit = waiters.Arrivals.Request();
         await RequireAsync(permit, claim);
-        var lease = await KeptLease.GrantAsync(clerk, time, TimeoutUntil(claim.End), waiters.Requests, claim.Stop);
+        var tagged = LockQueueKeys.Tagged(claim.Name);
+        var grant = Clerk.GrantRequestFor(tagged, time);
+        var lease = await KeptLease.GrantAsync(clerk, grant, TimeoutUntil(claim.End), waiters.Requests, claim.Stop);
+        // A new Clerk knows this only after the grant.
+        var queue = clerk.HasShards ? tagged : claim.Name;
         try
         {
-            var put = KvRequest.Put(LockQueueKeys.KeyOf(claim.Name, lease.Id), default) with { Lease = lease.Id };
+            var put = KvRequest.Put(LockQueueKeys.KeyOf(queue, lease.Id), default) with { Lease = lease.Id };
             var result = await clerk.ExecuteWithinAsync(put, TimeoutUntil(claim.End), claim.Stop);
-            return (lease, result.Revision);
+            return (queue, lease, result.Revision);
         }
         catch (Exception failure)
         {
@@ -97,9 +101,9 @@ internal sealed class LockQueue(Clerk clerk, LockWaiters waiters)
 
     /// <summary>Waits until the caller's key is the first one, or is gone, or the caller has no more time.</summary>
     /// <returns><see langword="null"/> if the lease was lost behind another waiter of this Clerk.</returns>
-    private async Task<LockQueueKeys.Position?> WaitAsync(Claim claim, KeptLease lease, long token)
+    private async Task<LockQueueKeys.Position?> WaitAsync(Claim claim, KvKey queue, KeptLease lease, long token)
     {
-        using var waiter = waiters.Add(claim.Name, token);
+        using var waiter = waiters.Add(queue, token);
         using (var stop = CancellationTokenSource.CreateLinkedTokenSource(claim.Stop, lease.Ended))
         {
             var timeout = claim.End == long.MaxValue ? Timeout.InfiniteTimeSpan : TimeLeft(claim.End);
@@ -108,9 +112,9 @@ internal sealed class LockQueue(Clerk clerk, LockWaiters waiters)
 
         if (!lease.IsAlive)
             return null;
-        var queue = new LockQueueKeys(claim.Name, request => ReadAsync(request, claim));
-        return await queue.WaitAsync(
-            LockQueueKeys.KeyOf(claim.Name, lease.Id), token,
+        var keys = new LockQueueKeys(queue, request => ReadAsync(request, claim));
+        return await keys.WaitAsync(
+            LockQueueKeys.KeyOf(queue, lease.Id), token,
             () => lease.IsAlive ? Deadline.Until(clerk.Time, claim.End) : TimeSpan.Zero);
     }
 

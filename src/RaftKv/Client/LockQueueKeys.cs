@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Text;
 using RaftKv.KeyValue;
 
@@ -29,6 +30,17 @@ internal sealed class LockQueueKeys(KvKey name, Func<KvRequest, ValueTask<KvResu
     /// <summary>The key of the owner of a lease.</summary>
     public static KvKey KeyOf(KvKey name, long lease) =>
         new([.. name.Span, .. Encoding.UTF8.GetBytes(lease < 0 ? $"/-{-(Int128)lease:x}" : $"/{lease:x}")]);
+
+    /// <summary>
+    /// The name of a lock's queue in a store with shards. A derived tag comes first, because only the first brace of a
+    /// key counts. Never change this rule: two releases would each give the lock to an owner.
+    /// </summary>
+    public static KvKey Tagged(KvKey name)
+    {
+        var hash = unchecked((uint)XxHash3.HashToUInt64(name.Span));
+        KvKey tag = ShardMap.TagOf(name).IsEmpty ? "{" + $"{hash:x8}" + "}" : "";
+        return new KvKey([.. tag.Span, .. name.Span]);
+    }
 
     /// <summary>Reads the queue at one revision.</summary>
     /// <param name="own">The caller's key, if it has one.</param>

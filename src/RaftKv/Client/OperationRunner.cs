@@ -65,10 +65,15 @@ internal sealed class OperationRunner(
             {
                 ending = ClerkFailures.Rejected(operation.Request, KvResult.Rejected(problem));
             }
+            else if (shards.IsSharded)
+            {
+                ending = await shards.RunAsync(operation, cancellationToken);
+            }
             else
             {
-                ending = shards.IsSharded ? default : await store.RunAsync(operation, cancellationToken);
-                if (shards.IsSharded || shards.TryLearnMap(ending.Failure))
+                // Only this refusal proves that a write was not applied before the store was converted.
+                ending = await store.RunAsync(operation, cancellationToken);
+                if (shards.TryLearnMap(ending.Failure))
                     ending = await shards.RunAsync(operation, cancellationToken);
             }
         }

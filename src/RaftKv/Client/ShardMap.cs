@@ -62,12 +62,22 @@ public sealed record ShardMap(
     /// <param name="shards">The number of shards.</param>
     public static int ShardOf(KvKey key, int shards)
     {
-        var bytes = key.Span;
-        if (bytes.IndexOf((byte)'{') is >= 0 and var open
-            && bytes[(open + 1)..].IndexOf((byte)'}') is > 0 and var length)
-            bytes = bytes.Slice(open + 1, length);
+        var bytes = TagOf(key) is { IsEmpty: false } tag ? tag : key.Span;
         return 1 + (int)(XxHash3.HashToUInt64(bytes) % (ulong)shards);
     }
+
+    /// <summary>The text between the first opening brace and the next closing one. It may be empty.</summary>
+    internal static ReadOnlySpan<byte> TagOf(KvKey key)
+    {
+        var start = key.Span.IndexOf((byte)'{') + 1;
+        return start > 0 && key.Span[start..].IndexOf((byte)'}') is > 0 and var length
+            ? key.Span.Slice(start, length)
+            : [];
+    }
+
+    /// <summary>The map with which a node has refused a request; <see langword="null"/> for other answers.</summary>
+    internal static ShardMap? InRefusal(KvRefusal? refusal, ReadOnlyMemory<byte>? value) =>
+        refusal?.Reason == KvReason.Sharded && value is { } json ? Decode(json) : null;
 
     /// <summary>Reads a map; <see langword="null"/> if the bytes are none.</summary>
     internal static ShardMap? Decode(ReadOnlyMemory<byte> json)

@@ -46,6 +46,7 @@ internal sealed class RpcChannel : IKvChannel
         GroupId group = default)
     {
         (_options, _group) = (options, group);
+        _lastCorrelation = self.Check is null ? 0 : IServerCheck.Correlation;
         _connect = () => new ChannelConnection(platform, self, address, expected, options, () => ++_lastCorrelation);
         _current = _connect();
         _frames = new FrameWriter(options.MaxBodyBytes);

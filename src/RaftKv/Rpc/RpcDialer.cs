@@ -29,6 +29,8 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private byte[] _waiting = [];
     private int _waitingBytes;
     private Welcome _welcome;
+    private (ulong Founding, ulong Incarnation) _demanded;
+    private bool _isChecking;
     private long _dialledAt;
     private long _retryAt;
     private long _failedAt;
@@ -87,6 +89,10 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     /// <summary>The time since the last failure.</summary>
     public TimeSpan SinceFailure => _platform.Time.GetElapsedTime(_failedAt);
 
+    /// <summary>The server's cluster. A server names it only if the hello has not demanded one.</summary>
+    private (ulong Founding, ulong Incarnation) Cluster =>
+        _welcome.Founding == 0 ? _demanded : (_welcome.Founding, _welcome.Incarnation);
+
     /// <summary>Whether the connection leads to a process of the peer that started before this time.</summary>
     public bool LeadsToProcessBefore(long startedAt) =>
         IsReady && _welcome.StartedAt > 0 && _welcome.StartedAt < startedAt;
@@ -128,7 +134,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         {
             if (frame.Body.Length >= LargeFrameBytes)
                 _owner.ReceivedPartOfLargeFrame();
-            if (!IsReady)
+            if (!IsReady && !_isChecking)
                 HandleHelloReply(frame);
             else if (frame.Kind == FrameKind.HelloReply && Hello.TryReadReply(frame.Body, out var again, out _, out _))
                 Learn(again);
@@ -169,8 +175,10 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
         connection.Start(this);
         var own = _self.WithPresentFounding();
         var self = own.Trust?.IdentityAt(_address, own) ?? own;
+        var hello = self.Introduce(_expected);
+        _demanded = (hello.Founding, hello.Incarnation);
         if (_connection == connection)
-            connection.Send(self.Introduce(_expected).Write(new FrameWriter()));
+            connection.Send(hello.Write(new FrameWriter()));
     }
 
     private void OnNoWelcome()
@@ -189,7 +197,19 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private void HandleAnswer(in Frame frame)
     {
         _self.Trust?.Heard(_address, _welcome);
-        _owner.Received(frame);
+        if (!_isChecking)
+            _owner.Received(frame);
+        else if (frame.Kind is FrameKind.Response or FrameKind.Rejection)
+            EndCheck(frame);
+    }
+
+    private void EndCheck(in Frame answer)
+    {
+        _isChecking = false;
+        if (_self.Check!.WhyUnfit(answer, Cluster.Founding, Cluster.Incarnation) is { } problem)
+            Fail(problem);
+        else
+            Open();
     }
 
     private void HandleHelloReply(in Frame frame)
@@ -218,11 +238,24 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private void Welcomed(Welcome welcome)
     {
         Learn(welcome);
+        _reader.MaxBodyBytes = _owner.MaxBodyBytes;
+        if (_self.Check is not { } check || !check.IsNeededFor(Cluster.Founding, Cluster.Incarnation))
+        {
+            Open();
+            return;
+        }
+
+        _isChecking = true;
+        _welcomeTimer.FireIn(_welcomeTimeout.Current);
+        _connection!.Send(check.Question);
+    }
+
+    private void Open()
+    {
         IsReady = true;
         TimeToOpen = _platform.Time.GetElapsedTime(_dialledAt);
-        Version = welcome.Version;
+        Version = _welcome.Version;
         _backoff.Reset();
-        _reader.MaxBodyBytes = _owner.MaxBodyBytes;
         _welcomeTimer.Stop();
         _welcomeTimeout.Reset();
         RpcLog.Connected(_logger, _address);
@@ -255,6 +288,7 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private void Reset()
     {
         IsReady = false;
+        _isChecking = false;
         (_waiting, _waitingBytes) = ([], 0);
         _welcomeTimer.Stop();
         var connection = _connection;

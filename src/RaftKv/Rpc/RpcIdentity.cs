@@ -26,6 +26,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>Supplies the fingerprint of the endpoints, for a client that has none of its own.</summary>
     public EndpointTrust? Trust { get; init; }
 
+    /// <summary>For a client: what a server must confirm before it gets a call.</summary>
+    public IServerCheck? Check { get; init; }
+
     /// <summary>Whether this side is a server of a store with shards.</summary>
     public bool IsSharded { get; init; }
 

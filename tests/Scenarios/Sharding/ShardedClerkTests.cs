@@ -50,7 +50,7 @@ public sealed class ShardedClerkTests
         Assert.Contains("several shards", await RefusalAsync(clerk, KvRequest.DeleteRange(range)));
         Assert.Contains("several shards", await RefusalAsync(clerk, KvRequest.Scan(range with { Revision = 1 })));
         Assert.Contains("several shards", await RefusalAsync(clerk, KvRequest.Watch(range, 1, TimeSpan.Zero)));
-        Assert.Contains("no leases", await RefusalAsync(clerk, KvRequest.GrantLease(TimeSpan.FromSeconds(1))));
+        Assert.Contains("--for KEY", await RefusalAsync(clerk, KvRequest.GrantLease(TimeSpan.FromSeconds(1))));
         Assert.Contains("no common revision", await RefusalAsync(clerk, KvRequest.Compact(1)));
     });
 

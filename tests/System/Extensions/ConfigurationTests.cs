@@ -173,6 +173,34 @@ public sealed class ConfigurationTests(LocalNode node) : IClassFixture<LocalNode
         });
     }
 
+    [Fact]
+    public async Task Settings_in_all_shards_warn_once_and_reload_only_after_a_change()
+    {
+        var sharded = new LocalNode { Configure = options => (options.Shards, options.EtcdPort) = (2, 0) };
+        await sharded.InitializeAsync();
+        try
+        {
+            var log = new FakeLogger();
+            var root = new ConfigurationBuilder().SetRaftKvOptionalWait(TimeSpan.FromMinutes(3), log)
+                .AddRaftKv(sharded.Address, "config/").Build();
+            using var owner = (IDisposable)root;
+            var reloaded = NextReload(root);
+            await Task.WhenAny(reloaded, Eventually.HoldsAsync("the warning", () => log.Lines.Count > 0));
+            await sharded.Clerk.PutAsync("elsewhere", "1");
+            Assert.False(reloaded.IsCompleted);
+
+            await sharded.Clerk.PutAsync("config/a", "1");
+
+            await reloaded;
+            Assert.Equal("1", root["a"]);
+            Assert.Contains("the settings 'config/' are in all shards", Assert.Single(log.Lines));
+        }
+        finally
+        {
+            await sharded.DisposeAsync();
+        }
+    }
+
     private static Task NextReload(IConfigurationRoot root)
     {
         var reloaded = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);

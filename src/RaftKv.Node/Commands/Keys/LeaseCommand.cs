@@ -38,11 +38,21 @@ internal static class LeaseCommand
             Description = "The TTL: the time that the lease lives without a renewal.",
             CustomParser = NumberOption.Parser("SECONDS", 1, int.MaxValue),
         };
-        var command = new Command("grant", "Create a lease and print its id, for `put --lease`.") { ttl };
+        var forKey = ClientOptions.TextOption(
+            "--for", "KEY", "A key that you will put with the lease. A store with shards needs this.");
+        forKey.Validators.Add(result =>
+        {
+            if (result.Tokens is [{ Value: "" }])
+                result.AddError("--for is empty. Give a key that you will put with the lease.");
+        });
+        var command = new Command("grant", "Create a lease and print its id, for `put --lease`.") { ttl, forKey };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             await using var clerk = options.Connect(parsed);
-            var lease = await clerk.GrantLeaseAsync(TimeSpan.FromSeconds(parsed.GetValue(ttl)), 0, cancellationToken);
+            var time = TimeSpan.FromSeconds(parsed.GetValue(ttl));
+            var lease = parsed.GetValue(forKey) is { } key
+                ? await clerk.GrantLeaseForAsync(key, time, cancellationToken)
+                : await clerk.GrantLeaseAsync(time, 0, cancellationToken);
             JsonOutput.Print(parsed, Describe(lease), Text(lease.Id));
             return ExitCode.Good;
         });
