@@ -35,6 +35,11 @@ internal sealed class CheckedStore
 
     public StoreOracle OracleOf(KvKey key) => Oracles[RequestRules.ShardOf(key, Oracles.Count)];
 
+    /// <summary>The model of a range; the first one if the range is in all shards.</summary>
+    public StoreOracle OracleOf(KvScan range) => Oracles[RequestRules.ShardOf(range, Oracles.Count) ?? 0];
+
+    public StoreOracle OracleOfLease(long id) => Oracles[RequestRules.ShardOfLease(id, Oracles.Count)];
+
     /// <summary>The position of the model that runs a request; null if a sharded store has none for it.</summary>
     public int? ShardOf(KvRequest request) => IsSharded ? RequestRules.ShardOf(request, Oracles.Count) : 0;
 
@@ -47,7 +52,9 @@ internal sealed class CheckedStore
             Oracle.Fail("invalid requests are rejected", $"{call} is invalid, but gets an answer");
         else if (result.IsStale != call.IsStale)
             Oracle.Fail("stale reads are marked", $"the answer to {call} says IsStale = {result.IsStale}");
-        else if (IsSharded && RequestRules.ScansAllShards(request))
+        else if (IsSharded && request is { Operation: KvOperation.ReadLeases, Lease: 0 })
+            CheckLeasesOfShards(call, result.Leases!);
+        else if (IsSharded && RequestRules.ReadsAllShards(request))
             CheckScanOfShards(call, request.Range!, result.Page!);
         else if (ShardOf(request) is not { } shard)
             Oracle.Fail("invalid requests are rejected", $"no single shard can run {call}, but it gets an answer");
@@ -75,7 +82,7 @@ internal sealed class CheckedStore
         // These reasons do not depend on the state.
         if (refusal is null or { Reason: >= KvReason.KeyTooLong })
         {
-            if (isValid && (shard is not null || RequestRules.ScansAllShards(request)))
+            if (isValid && (shard is not null || RequestRules.ReadsAllShards(request)))
                 Oracle.Fail(StoreOracle.Property, $"{call} is valid, but is rejected: {message}");
         }
         else if (shard is null || (request.Operation == KvOperation.Watch && !IsCompacted(call, shard.Value, refusal)))
@@ -205,6 +212,23 @@ internal sealed class CheckedStore
         else if (!oracle.AllChanges(range, from, events.Revision).Any()
             && _world.Now - call.At + LeaseLife.Rounding < wait * 100 / oracle.FastestPercent)
             oracle.Fail(Property, $"{call} ends without a change after {Seconds.Duration(_world.Now - call.At)}");
+    }
+
+    /// <summary>The list is in order, and has the leases of each shard at some moment of the call.</summary>
+    private void CheckLeasesOfShards(Call call, IReadOnlyList<KvLease> leases)
+    {
+        // Some parts may have come from the cluster before a restore.
+        if (call.Store != this)
+            return;
+        long[] ids = [.. leases.Select(lease => lease.Id)];
+        foreach (var (shard, oracle) in Oracles.Index())
+        {
+            var own = Array.FindAll(ids, id => OracleOfLease(id) == oracle);
+            var states = oracle.StatesSince(call.PositionIn(this, shard));
+            if (!ids.SequenceEqual(ids.Order()) || !states.Any(state => own.SequenceEqual(state.Leases.Keys)))
+                oracle.Fail(StoreOracle.Property, $"{call} gets {CallText.Short(CallText.Of(call.Result))}, but shard "
+                    + $"{shard + 1} has {string.Join(' ', oracle.Leases.Keys.Select(id => $"{id:x}"))}");
+        }
     }
 
     /// <summary>Each shard is read at its own moment. The page has all their keys before the next page.</summary>

@@ -15,7 +15,7 @@ internal static class PendingRequests
     public static void Check(KvCommand command, IReadOnlyCollection<Call> running, CheckedStore store)
     {
         // A Clerk shares its options with the Clerks that it opens for other groups, but not its observer.
-        var senders = running.Where(call => ReferenceEquals(call.Request, command.Request));
+        var senders = running.Where(call => IsSame(call.Request, command.Request));
         if (senders.OrderBy(call => call.Command is not null).FirstOrDefault() is not { } sender)
             return;
         sender.Command = command;
@@ -38,4 +38,8 @@ internal static class PendingRequests
     private static bool WasRefusedForItsSession(Call call, CheckedStore store) => store.Oracles
         .SelectMany(oracle => oracle.Writes.GetValueOrDefault(call.Text, []))
         .Any(write => write.Result.Refusal?.Reason == KvReason.SessionHoldsTooMuch);
+
+    /// <summary>A Clerk copies the grant for a shard to give it an id. Each grant has its own key object.</summary>
+    private static bool IsSame(KvRequest called, KvRequest sent) =>
+        ReferenceEquals(called, sent) || (called.ForKey is not null && ReferenceEquals(called.ForKey, sent.ForKey));
 }

@@ -36,40 +36,54 @@ internal static class RequestRules
     }
 
     /// <summary>Whether a sharded store reads all its shards for a request.</summary>
-    public static bool ScansAllShards(KvRequest request) =>
-        request is { Operation: KvOperation.Scan, Range: { Revision: 0 } range } && OnlyKey(range) is null;
+    public static bool ReadsAllShards(KvRequest request) => request is { Operation: KvOperation.ReadLeases, Lease: 0 }
+        || (request is { Operation: KvOperation.Scan, Range: { Revision: 0 } range } && ShardOf(range, 1) is null);
 
     /// <summary>The one shard of a request, from 0; null if no single shard can run it.</summary>
     public static int? ShardOf(KvRequest request, int shards)
     {
-        var keys = new List<KvKey?>();
-        foreach (var part in Parts(request))
-        {
-            if (part.Lease != 0 || part.Operation is KvOperation.Compact or KvOperation.GrantLease
-                or KvOperation.KeepLease or KvOperation.RevokeLease or KvOperation.ReadLeases)
-                return null;
-            if (part.Transaction is null)
-                keys.Add(part.Range is null ? part.Key : OnlyKey(part.Range));
-            foreach (var compare in part.Transaction?.Compares ?? [])
-                keys.Add(compare.Range is null ? compare.Key : OnlyKey(compare.Range));
-        }
-
-        return keys.Select(key => key is null ? -1 : ShardOf(key, shards)).DefaultIfEmpty().Distinct().ToArray()
-            is [>= 0 and var shard] ? shard : null;
+        var needed = Parts(request).SelectMany(part => ShardsOf(part, shards)).DefaultIfEmpty(0);
+        return needed.Distinct().ToArray() is [var shard] ? shard : null;
     }
 
     /// <summary>The shard of a key, from 0. If the key has text in braces, only that text counts.</summary>
-    public static int ShardOf(KvKey key, int shards)
-    {
-        var open = key.Span.IndexOf((byte)'{') + 1;
-        var length = open == 0 ? 0 : key.Span[open..].IndexOf((byte)'}');
-        return (int)(XxHash3.HashToUInt64(length > 0 ? key.Span.Slice(open, length) : key.Span) % (ulong)shards);
-    }
+    public static int ShardOf(KvKey key, int shards) =>
+        (int)(XxHash3.HashToUInt64((TagOf(key) ?? key).Span) % (ulong)shards);
+
+    /// <summary>The shard of a single key or of a prefix with a tag; null for other ranges.</summary>
+    public static int? ShardOf(KvScan range, int shards) =>
+        (TagOf(range.Prefix) is null ? OnlyKey(range) : range.Prefix) is { } key ? ShardOf(key, shards) : null;
+
+    public static int ShardOfLease(long id, int shards) => (int)(Math.Abs(id / 2) % shards);
+
+    /// <summary>The text before the keys of a lock in a store with shards.</summary>
+    public static string QueueOf(string name) => TagOf(name) is null
+        ? "{" + $"{XxHash3.HashToUInt64(((KvKey)name).Span):x16}"[8..] + "}" + name
+        : name;
 
     /// <summary>A request, and all requests within it.</summary>
     public static IEnumerable<KvRequest> Parts(KvRequest request) => request.Transaction is { } transaction
         ? transaction.Then.Concat(transaction.Else).SelectMany(Parts).Prepend(request)
         : [request];
+
+    private static IEnumerable<int?> ShardsOf(KvRequest part, int shards) => part switch
+    {
+        { Transaction: { } transaction } => transaction.Compares.Select(
+            compare => compare.Range is null ? ShardOf(compare.Key, shards) : ShardOf(compare.Range, shards)),
+        { Operation: KvOperation.GrantLease, ForKey: { } key } => [ShardOf(key, shards)],
+        { Operation: KvOperation.GrantLease or KvOperation.Compact } => [null],
+        { Range: { } range } => [ShardOf(range, shards)],
+        { Key.Length: 0 } => [ShardOfLease(part.Lease, shards)],
+        { Lease: 0 } => [ShardOf(part.Key, shards)],
+        _ => [ShardOf(part.Key, shards), ShardOfLease(part.Lease, shards)],
+    };
+
+    private static KvKey? TagOf(KvKey key)
+    {
+        var open = key.Span.IndexOf((byte)'{') + 1;
+        var length = open == 0 ? 0 : key.Span[open..].IndexOf((byte)'}');
+        return length > 0 ? new KvKey(key.Span.Slice(open, length)) : null;
+    }
 
     private static int Depth(KvRequest request) => request.Transaction is { } transaction
         ? 1 + transaction.Then.Concat(transaction.Else).Select(Depth).DefaultIfEmpty().Max()

@@ -104,7 +104,7 @@ internal static class KeyOperations
     /// <summary>Writes many keys at one revision. With a lease, they also end at one.</summary>
     public static Task FillAsync(Job job, int keys)
     {
-        var lease = job.Draw.OneIn(3) && !job.Store.IsSharded ? job.Draw.Lease() : 0;
+        var lease = job.Draw.OneIn(3) ? job.Draw.Lease() : 0;
         var shard = job.Store.OracleOf(job.Draw.Key());
         return job.ExecuteAsync(KvRequest.Transact(new KvTransaction(
             [],
@@ -132,7 +132,7 @@ internal static class KeyOperations
     /// <summary>Reads a range page by page, sometimes all at the revision of the first one.</summary>
     public static async Task ReadPagesAsync(Job job, KvScan range, int mostPages)
     {
-        var hasHistory = job.Store.Oracle.Present.BeganAt > 0;
+        var hasHistory = job.Store.OracleOf(range).Present.BeganAt > 0;
         var staysAtRevision = hasHistory && range.Revision == 0 && mostPages < int.MaxValue && job.Draw.OneIn(2);
         for (var pages = 0; pages < mostPages; pages++)
         {

@@ -14,8 +14,12 @@ internal sealed class LeaseOperations
     {
         var (ttl, id) = (job.Draw.Time(0, 6) + TimeSpan.FromMilliseconds(1), job.Draw.Any(0, 0, 1, 2, 3));
         var shorter = TimeSpan.FromTicks(job.Draw.Any(0, 9_000));
+        var key = DrawKey(job);
         var lease = await job.CallAsync(
-            KvRequest.GrantLease(ttl, id), () => job.Clerk.GrantLeaseAsync(ttl - shorter, id, job.Token),
+            KvRequest.GrantLease(ttl, key is null ? id : 0),
+            () => key is null
+                ? job.Clerk.GrantLeaseAsync(ttl - shorter, id, job.Token)
+                : job.Clerk.GrantLeaseForAsync(key, ttl - shorter, job.Token),
             (granted, result) => granted == result.Leases![0]);
         _granted.Add(lease.Id);
         for (var keys = job.Draw.Any(0, 1, 1, 2); keys > 0; keys--)
@@ -33,8 +37,10 @@ internal sealed class LeaseOperations
         var ttl = job.Draw.Time(3, 6);
         job.Announce($"hold a lease of {Seconds.Duration(ttl)}");
         job.MayBeRejected = true;
-        await using var held = await job.Clerk.HoldLeaseAsync(ttl, job.Token);
-        var oracle = job.Store.Oracle;
+        await using var held = DrawKey(job) is { } key
+            ? await job.Clerk.HoldLeaseForAsync(key, ttl, job.Token)
+            : await job.Clerk.HoldLeaseAsync(ttl, job.Token);
+        var oracle = job.Store.OracleOfLease(held.Id);
         var lease = oracle.Leases.GetValueOrDefault(held.Id);
         await job.WaitAsync(ttl * 3 / 2);
         // The Clerk counts four fifths of the time, so a server's clock may be a quarter too fast.
@@ -50,7 +56,7 @@ internal sealed class LeaseOperations
     public static Task RevokeAsync(Job job)
     {
         var id = job.Draw.Lease();
-        job.Store.Oracle.Leases.GetValueOrDefault(id)?.IsAttacked = true;
+        job.Store.OracleOfLease(id).Leases.GetValueOrDefault(id)?.IsAttacked = true;
         return job.CallAsync(
             KvRequest.RevokeLease(id), () => job.Clerk.RevokeLeaseAsync(id, job.Token),
             (existed, result) => existed == result.Succeeded);
@@ -67,6 +73,10 @@ internal sealed class LeaseOperations
                 KvRequest.ReadLeases(id), () => job.Clerk.GetLeaseAsync(id, job.Token),
                 (lease, result) => lease == result.Leases?.SingleOrDefault());
     }
+
+    /// <summary>The key for a grant, as a new object. Some grants lack it, and shards must refuse those.</summary>
+    private static KvKey? DrawKey(Job job) =>
+        job.Store.IsSharded && !job.Draw.OneIn(8) ? new KvKey(job.Draw.Key().Span) : null;
 
     private static Task<TimeSpan?> KeepAsync(Job job, long id) => job.CallAsync(
         KvRequest.RenewLease(id), () => job.Clerk.KeepLeaseAsync(id, job.Token),

@@ -22,22 +22,27 @@ internal sealed class LockOperations
     /// <summary>The second name lies below the first, but is another lock.</summary>
     private static readonly string[] _names = ["lock/a", "lock/a", "lock/a", "lock/a/b"];
 
-    private readonly StoreOracle _oracle;
+    /// <summary>Only the first of these has a tag of its own.</summary>
+    private static readonly string[] _namesWithBraces = ["{t}lock", "{}lock{t}", "lock{"];
+
+    private readonly Queue[] _queues;
     private readonly Deadlines? _deadlines;
     private readonly List<Claim> _claims = [];
     private readonly Dictionary<long, LeaseLife> _ended = [];
 
-    /// <param name="oracle">The model of the store.</param>
+    /// <param name="store">The models of the store.</param>
     /// <param name="deadlines">Says what is late; null: nothing is in this store.</param>
-    public LockOperations(StoreOracle oracle, Deadlines? deadlines)
+    public LockOperations(CheckedStore store, Deadlines? deadlines)
     {
-        (_oracle, _deadlines) = (oracle, deadlines);
-        oracle.LeaseEnded += lease =>
+        _deadlines = deadlines;
+        string[] names = store.IsSharded ? [.. _names, .. _namesWithBraces] : _names;
+        _queues = Array.ConvertAll(names, name =>
         {
-            _ended[lease.Id] = lease;
-            if (_claims.Find(claim => claim.Lease == lease) is { } owner)
-                CheckOwner(owner);
-        };
+            var stored = store.IsSharded ? RequestRules.QueueOf(name) : name;
+            return new Queue(name, stored, store.OracleOf(stored));
+        });
+        foreach (var oracle in store.Oracles)
+            oracle.LeaseEnded += OnLeaseEnded;
     }
 
     /// <summary>Whether a crowd of the same Clerk may wait behind a caller, who has to renew its lease.</summary>
@@ -48,7 +53,7 @@ internal sealed class LockOperations
         var shortest = _deadlines is { IsFaultFree: true } ? 3 : 1;
         var time = job.Draw.OneIn(12) ? default(TimeSpan?) : job.Draw.Time(shortest, 6);
         var wait = job.Draw.Any(Timeout.InfiniteTimeSpan, default, job.Draw.Time(0, 4));
-        var claim = new Claim(job, job.Draw.Any(_names), time ?? _defaultTime, _oracle.Position);
+        var claim = new Claim(job, job.Draw.Any(_queues), time ?? _defaultTime);
         // Under faults, few callers get their lock before the faults end. So their crowds come with them.
         if (HasCrowds && _deadlines is { IsFaultFree: false } && job.Draw.OneIn(2))
             CallCrowd(claim);
@@ -58,7 +63,8 @@ internal sealed class LockOperations
     /// <summary>Deletes the key of a waiter, and leaves its lease.</summary>
     public Task DropWaiterAsync(Job job)
     {
-        var line = Line(_oracle.Present, job.Draw.Any(_names)).OrderBy(item => item.CreateRevision);
+        var queue = job.Draw.Any(_queues);
+        var line = Line(queue.Oracle.Present, queue.Name).OrderBy(item => item.CreateRevision);
         return line.Skip(1).ToArray() is [_, ..] waiters
             ? job.ExecuteAsync(KvRequest.Delete(job.Draw.Any(waiters).Key))
             : Task.CompletedTask;
@@ -72,11 +78,11 @@ internal sealed class LockOperations
         // A change of leader may outlast the attempt to revoke a lease.
         _claims.RemoveAll(claim => claim.EndedAt is { } end && deadlines.IsLate(
             end, claim.MustExpire || deadlines.ElectedAt > claim.Job.Began ? claim.Ttl : default));
-        foreach (var name in _names.Distinct())
+        foreach (var (_, name, oracle) in _queues.Distinct())
         {
-            var (line, claims) = (Line(_oracle.Present, name), _claims.Count(claim => claim.Name == name));
+            var (line, claims) = (Line(oracle.Present, name), _claims.Count(claim => claim.Name == name));
             if (line.Count() > claims)
-                _oracle.Fail(InTime, $"{claims} clients want {name}, but its line is {CallText.Of(line)}");
+                oracle.Fail(InTime, $"{claims} clients want {name}, but its line is {CallText.Of(line)}");
         }
     }
 
@@ -87,16 +93,23 @@ internal sealed class LockOperations
     private static IEnumerable<KvItem> Line(StoreState state, string name) =>
         state.In(Below(name)).Where(item => IsQueued(name, item));
 
+    private void OnLeaseEnded(LeaseLife lease)
+    {
+        _ended[lease.Id] = lease;
+        if (_claims.Find(claim => claim.Lease == lease) is { } owner)
+            CheckOwner(owner);
+    }
+
     private void CallCrowd(Claim first)
     {
         for (var waiter = 0; waiter < CrowdSize; waiter++)
-            first.Job.Client.Run(next => JoinCrowdAsync(next, first.Name));
+            first.Job.Client.Run(next => JoinCrowdAsync(next, first.Queue));
     }
 
     /// <summary>Waits for a lock, and releases it at once.</summary>
-    private Task JoinCrowdAsync(Job job, string name)
+    private Task JoinCrowdAsync(Job job, Queue queue)
     {
-        var claim = new Claim(job, name, _defaultTime, _oracle.Position) { IsInCrowd = true };
+        var claim = new Claim(job, queue, _defaultTime) { IsInCrowd = true };
         return TakeAsync(claim, Timeout.InfiniteTimeSpan, time: null);
     }
 
@@ -111,20 +124,19 @@ internal sealed class LockOperations
         try
         {
             claim.Held = wait < TimeSpan.Zero
-                ? await job.Clerk.LockAsync(claim.Name, time, job.Token)
-                : await job.Clerk.TryLockAsync(claim.Name, wait, time, job.Token);
+                ? await job.Clerk.LockAsync(claim.Queue.Lock, time, job.Token)
+                : await job.Clerk.TryLockAsync(claim.Queue.Lock, wait, time, job.Token);
             job.Outcome = claim.Held is null ? ": others have it" : $": token {claim.Held.Token}";
             if (claim.Held is null)
                 CheckRefusal(claim, wait);
-            else if (_oracle.IsRetired)
+            else if (claim.Oracle.IsRetired)
                 await claim.Held.DisposeAsync();
             else if (CheckGrant(claim, claim.Held.Token))
                 await HoldAsync(claim, claim.Held, claim.Lease!);
         }
         catch (KvRejectedException rejected)
         {
-            job.MayBeRejected = job.Store.IsSharded
-                || rejected.Refusal?.Reason is KvReason.StoreFull or KvReason.SessionHoldsTooMuch;
+            job.MayBeRejected = rejected.Refusal?.Reason is KvReason.StoreFull or KvReason.SessionHoldsTooMuch;
             throw;
         }
         finally
@@ -138,7 +150,7 @@ internal sealed class LockOperations
         var job = claim.Job;
         job.Require(job.Elapsed >= wait, InTime, "gives up before its time");
         job.Require(
-            _oracle.StatesSince(claim.Position).Any(state => Line(state, claim.Name).Count() > 1), InTime,
+            claim.Oracle.StatesSince(claim.Position).Any(state => Line(state, claim.Name).Count() > 1), InTime,
             "gives up, although nobody else was in line");
         job.Require(!IsLate(claim, job.Began, wait), InTime, "waits too long");
     }
@@ -148,9 +160,9 @@ internal sealed class LockOperations
     {
         if (_deadlines?.IsLate(since, wait) != true)
             return false;
-        var states = _oracle.StatesSince(claim.Position).ToList();
+        var states = claim.Oracle.StatesSince(claim.Position).ToList();
         var keys = states.Max(state => state.In(Below(claim.Name)).Count());
-        var furtherPages = keys / _oracle.Limits.Min(limits => limits.MaxScanItems);
+        var furtherPages = keys / claim.Oracle.Limits.Min(limits => limits.MaxScanItems);
         // A read that the Clerk has begun for other waiters comes first, and each compaction restarts a read.
         var reads = 1 + states.DistinctBy(state => state.Oldest).Count();
         return _deadlines.IsLate(since, wait + (_deadlines.PageTime * furtherPages * reads));
@@ -159,27 +171,27 @@ internal sealed class LockOperations
     /// <summary>The token must be the revision that made the owner's key, and all earlier keys must be gone.</summary>
     private bool CheckGrant(Claim claim, long token)
     {
-        var (job, name) = (claim.Job, claim.Name);
-        var (created, _) = _oracle.Changes(Below(name), token, token)
+        var (job, name, oracle) = (claim.Job, claim.Name, claim.Oracle);
+        var (created, _) = oracle.Changes(Below(name), token, token)
             .FirstOrDefault(change => change.Event.Previous is null && IsQueued(name, change.Event.Item));
-        if (created is null || token <= _oracle.StatesSince(claim.Position).Last().Revision)
+        if (created is null || token <= oracle.StatesSince(claim.Position).Last().Revision)
         {
             job.Require(false, "fencing tokens grow", $"gets the token {token}, which is no new place in the line");
             return false;
         }
 
-        claim.Lease = _oracle.Leases.GetValueOrDefault(created.Item.Lease) ?? _ended[created.Item.Lease];
+        claim.Lease = oracle.Leases.GetValueOrDefault(created.Item.Lease) ?? _ended[created.Item.Lease];
         job.Require(claim.Lease.Ttl == claim.Ttl, Loss, $"has a lease of {Seconds.Duration(claim.Lease.Ttl)}");
-        KvItem[] ahead = [.. Line(_oracle.Present, name).Where(item => item.CreateRevision < token)];
+        KvItem[] ahead = [.. Line(oracle.Present, name).Where(item => item.CreateRevision < token)];
         job.Require(ahead.Length == 0, OneOwner, $"gets the token {token}, but {CallText.Of(ahead)} came first");
-        var (left, freeAt) = _oracle.Changes(Below(name), token).LastOrDefault(change =>
+        var (left, freeAt) = oracle.Changes(Below(name), token).LastOrDefault(change =>
             change.Event is { IsDelete: true, Previous: { } key } && key.CreateRevision < token && IsQueued(name, key));
-        var (own, _) = _oracle.Changes(Below(name), token).FirstOrDefault(
+        var (own, _) = oracle.Changes(Below(name), token).FirstOrDefault(
             change => change.Event is { IsDelete: true, Previous: { } key } && key.Key == created.Key);
         job.Require(
             own is null || left is null || left.Revision < own.Revision, OneOwner,
             $"gets the token {token}, but its key was deleted before it was the first in line");
-        var enteredAt = _oracle.Changes(Below(name), token).First().At;
+        var enteredAt = oracle.Changes(Below(name), token).First().At;
         job.Require(
             !IsLate(claim, left is null ? enteredAt : freeAt), InTime,
             $"gets it {Seconds.Duration(job.Now - (left is null ? enteredAt : freeAt))} after it was free");
@@ -193,7 +205,7 @@ internal sealed class LockOperations
     /// <summary>An owner counts four fifths of its lease, so a server's clock may be a quarter too fast.</summary>
     private void CheckOwner(Claim claim) => claim.Job.Require(
         claim is not { Held.IsHeld: true, Lease: { EndedAt: not null, IsAttacked: false } lease }
-            || (lease.HasExpired && _oracle.FastestPercent > 120),
+            || (lease.HasExpired && claim.Oracle.FastestPercent > 120),
         OneOwner, "still holds it, but its lease has ended");
 
     /// <returns>How long the owner keeps the lock.</returns>
@@ -225,7 +237,7 @@ internal sealed class LockOperations
         }
 
         var isLost = !held.IsHeld;
-        var isOverdue = _oracle.ClocksSkip || job.Now >= lease.PromisedAt + (claim.Ttl * 4 / 5);
+        var isOverdue = claim.Oracle.ClocksSkip || job.Now >= lease.PromisedAt + (claim.Ttl * 4 / 5);
         job.Require(
             !isLost || job.Connection.IsDisposed || lease.IsAttacked || (_deadlines is not { IsFaultFree: true }
                 && (lease.EndedAt is not null || isOverdue)),
@@ -256,9 +268,18 @@ internal sealed class LockOperations
             "has abandoned it, but Lost is not canceled");
     }
 
+    /// <summary>The name of a lock, the name before its keys, and the model of their shard.</summary>
+    private sealed record Queue(string Lock, string Name, StoreOracle Oracle);
+
     /// <summary>The wish of one operation for a lock.</summary>
-    private sealed record Claim(Job Job, string Name, TimeSpan Ttl, int Position)
+    private sealed record Claim(Job Job, Queue Queue, TimeSpan Ttl)
     {
+        public string Name => Queue.Name;
+
+        public StoreOracle Oracle => Queue.Oracle;
+
+        public int Position { get; } = Queue.Oracle.Position;
+
         public bool IsInCrowd { get; init; }
 
         public bool IsAbandoned { get; set; }

@@ -39,7 +39,7 @@ internal sealed class OperationMix
         _configuration = configuration;
         Group = group.Id;
         Store = store;
-        Locks = new LockOperations(store.Oracle, deadlines)
+        Locks = new LockOperations(store, deadlines)
         {
             HasCrowds = configuration.Operations is { HasCrowdedClerks: true },
         };
@@ -111,7 +111,7 @@ internal sealed class OperationMix
 
     private Weights Plain(WorkloadMix mix)
     {
-        var leases = Store.IsSharded ? 0 : mix.Locks;
+        var leases = mix.Locks;
         var others = mix.Gets + mix.Appends + mix.Deletes + mix.Swaps + mix.Scans + mix.Transactions;
         return
         [
@@ -135,12 +135,11 @@ internal sealed class OperationMix
         (4, LeaseOperations.ReadAsync),
     ];
 
-    /// <summary>A sharded store gets few leases and locks, because it refuses them.</summary>
     private Weights Everything(OperationSettings settings, Deadlines? deadlines)
     {
         var servers = new AdministrationOperations(_cluster, _configuration, deadlines);
-        var leases = Store.IsSharded ? 0 : settings.Leases;
-        var locks = Store.IsSharded ? 0 : Math.Max(settings.Locks, settings.HasCrowdedClerks ? 1 : 0);
+        var leases = settings.Leases;
+        var locks = Math.Max(settings.Locks, settings.HasCrowdedClerks ? 1 : 0);
         var administration = settings.Administration;
         return
         [
@@ -153,8 +152,8 @@ internal sealed class OperationMix
             (4 * settings.Watches, _watches.PollAsync), (3 * settings.Watches, _watches.StreamAsync),
             (1 + (3 * leases), _leases.GrantAsync), (leases, _leases.KeepAsync),
             (leases + (3 * locks), LeaseOperations.RevokeAsync), (2 * leases, LeaseOperations.ReadAsync),
-            (Store.IsSharded ? 0 : leases / 2, LeaseOperations.HoldAsync),
-            (Store.IsSharded ? 1 : 20 * locks, Locks.LockAsync),
+            (leases / 2, LeaseOperations.HoldAsync),
+            (20 * locks, Locks.LockAsync),
             (2 * administration, servers.TransferAsync), (2 * administration, servers.GetMembersAsync),
             (3 * administration, servers.GetStatusAsync), (2 * administration, servers.ReadSnapshotAsync),
             (administration, servers.IntrudeAsync), (administration, _shards.ReadAsync),

@@ -22,6 +22,11 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
 
     private static readonly KvKey[] _prefixes = ["", "", "a", "a/", "b", "k", "k1", new([255])];
 
+    private static readonly KvKey[] _taggedKeys = ["{t}", "{t}1", "{t}/1", "{t}/{u}", "x{t}1", "{u}1", "{tu}", "{}{t}"];
+
+    /// <summary>The last two only look as if they had a tag.</summary>
+    private static readonly KvKey[] _taggedPrefixes = ["{t}", "{t}", "{t}", "{t}/", "x{t}", "{u}", "{t", "{}"];
+
     private int _values;
     private int? _shard;
 
@@ -56,7 +61,9 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
             return new string('z', Limits.MaxKeyBytes + choose.Choose("too long", 2));
         for (var tries = 0; ; tries++)
         {
-            var key = KeyOf(choose.Choose("key", configuration.Operations?.Keys ?? _tricky.Length));
+            var key = store.IsSharded && OneIn(3)
+                ? Any(_taggedKeys)
+                : KeyOf(choose.Choose("key", configuration.Operations?.Keys ?? _tricky.Length));
             var shard = RequestRules.ShardOf(key, store.Oracles.Count);
             if (shard == (_shard ??= shard) || tries == 6)
                 return key;
@@ -97,19 +104,22 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         });
     }
 
-    /// <summary>Mostly a lease that lives.</summary>
-    public long Lease(Func<long, bool>? isWanted = null) =>
-        store.Oracle.Leases.Keys.Where(isWanted ?? (_ => true)).ToArray() is { Length: > 0 } ids && !OneIn(8)
-            ? Any<long>(ids)
-            : Any(1, 2, 3);
+    /// <summary>Mostly a lease that lives, in the shard of the operation's keys.</summary>
+    public long Lease(Func<long, bool>? isWanted = null)
+    {
+        _shard ??= store.IsSharded ? Below(store.Oracles.Count) : 0;
+        long[] ids = [.. store.Oracles[_shard.Value].Leases.Keys.Where(isWanted ?? (_ => true))];
+        return ids.Length > 0 && !OneIn(8) ? Any<long>(ids) : Any(1, 2, 3);
+    }
 
     /// <summary>A range without a limit or a revision.</summary>
-    public KvScan Range() => (store.IsSharded && !OneIn(5) ? 0 : choose.Choose("range", 6)) switch
+    public KvScan Range() => (store.IsSharded && !OneIn(5) ? Any(0, 6) : choose.Choose("range", 6)) switch
     {
         0 => KvScan.Of(Key()),
         1 => new KvScan { From = Key(), To = OneIn(3) ? null : Key() },
         2 => new KvScan { Prefix = Any(_prefixes), From = OneIn(2) ? Key() : "", To = OneIn(2) ? Key() : null },
-        _ => new KvScan { Prefix = Any(_prefixes) },
+        < 6 => new KvScan { Prefix = Any(_prefixes) },
+        _ => TaggedRange(),
     };
 
     public KvScan Page(bool isPast)
@@ -121,7 +131,7 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
     public KvRequest Put()
     {
         var put = KvRequest.Put(Key(), Value()) with { ReturnPrevious = OneIn(3) };
-        return choose.Choose("options", store.IsSharded || configuration.Operations?.Leases == 0 ? 30 : 8) switch
+        return choose.Choose("options", configuration.Operations?.Leases == 0 ? 30 : 8) switch
         {
             0 => put with { KeepLease = true },
             1 => put with { KeepValue = true, Value = default, Lease = OneIn(2) ? Lease() : 0 },
@@ -209,6 +219,13 @@ internal sealed class RequestDraws(IDecisions choose, SeedConfiguration configur
         value.Length % 2 == 0 && Utf8.IsValid(value.Span)
             ? KvCompare.Of(key, relation, Encoding.UTF8.GetString(value.Span))
             : KvCompare.Of(key, relation, value);
+
+    private KvScan TaggedRange()
+    {
+        var range = new KvScan { Prefix = Any(_taggedPrefixes), From = OneIn(4) ? Any(_taggedKeys) : "" };
+        _shard ??= RequestRules.ShardOf(range, store.Oracles.Count);
+        return range;
+    }
 
     private KvScan Page() => Range() with { Limit = Any(-1, 0, 0, 1), Revision = Any(-1, 0, 0, 1) };
 

@@ -19,7 +19,7 @@ internal sealed class WatchOperations(Deadlines? deadlines)
         var events = await job.CallAsync(
             KvRequest.Watch(range, from, wait), () => job.Clerk.ReadEventsAsync(range, from, wait, job.Token),
             (answer, result) => answer == result.Events);
-        var (first, at) = job.Store.OracleOf(range.From).Changes(range, from).FirstOrDefault();
+        var (first, at) = job.Store.OracleOf(range).Changes(range, from).FirstOrDefault();
         var isLate = first is not null && deadlines?.IsLate(at > job.Began ? at : job.Began) == true;
         if (isLate || deadlines?.IsLate(job.Began, wait) == true)
             job.Require(false, InTime, $"a watch of {CallText.Of(range)} from revision {from} gets "
@@ -30,7 +30,7 @@ internal sealed class WatchOperations(Deadlines? deadlines)
     public async Task StreamAsync(Job job)
     {
         var range = DrawRange(job);
-        var (from, oracle) = (job.Draw.OneIn(2) ? 0 : job.Draw.Revision(), job.Store.OracleOf(range.From));
+        var (from, oracle) = (job.Draw.OneIn(2) ? 0 : job.Draw.Revision(), job.Store.OracleOf(range));
         var (due, pauses) = (new Queue<(KvEvent Event, TimeSpan At)>(), job.Draw.Any(0, 0, 2));
         var (next, last, seen, asked) = (from, long.MaxValue, 0L, job.Now);
         job.Announce($"follow {CallText.Of(range)} from revision {from}");

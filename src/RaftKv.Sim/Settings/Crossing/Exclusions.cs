@@ -29,7 +29,7 @@ internal static class Exclusions
     public static Row[] Table { get; } =
     [
         // The product has no such pair, or promises nothing for it.
-        new([Shards], [.. _etcd, .. _classes, EtcdFlags, ClerkUsers, ClerkLocks, LoadBalancer],
+        new([Shards], [.. _etcd, .. _classes, EtcdFlags, ClerkUsers, LoadBalancer],
             "a sharded store does not offer these"),
         new(_classes, [EtcdFlags], "a class has its own host"),
         new([SideGroups], [Shards, ClerkUsers, EtcdFlags, LoadBalancer, Operator, LostDirectories],

@@ -14,8 +14,7 @@ internal static class FeatureTraits
 
     public static Trait ClerkUsers { get; } = new("Clerks' users", seed => seed.Operations is { HasUsers: true });
 
-    public static Trait ClerkLocks { get; } = new(
-        "Clerks' locks", seed => seed is { Operations.Locks: > 0, Shards: 0 });
+    public static Trait ClerkLocks { get; } = new("Clerks' locks", seed => seed.Operations is { Locks: > 0 });
 
     public static Trait LoadBalancer { get; } = new(
         "load balancer", seed => seed.Operations is { HasLoadBalancer: true } && seed.HasFixedMembers());
