@@ -11,6 +11,7 @@ const string Usage = """
            class-limit [MB]   snapshots and exceptions of a class with a state of 50 MB, on three processes
            full PROGRAM serve|etcd [MIB[:KEYS]...]  fills three members with so much memory, and operates them
                                      The default is 1024:1000000 600 300. Without KEYS, it writes until they refuse
+           shards PROGRAM     1, 8 and 64 shards: the CPU time of a put, and how much three and six nodes hold
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
                                      and parts (leader, single, follower, failover, kubernetes, narrow, long).
@@ -43,6 +44,12 @@ if (args is ["etcd", "pauses", var count, _, ..] && int.TryParse(count, CultureI
 if (args is ["etcd", var name, _, ..] && EtcdBench.Cases.ContainsKey(name))
 {
     await EtcdBench.RunAsync(name, args[2..]);
+    return 0;
+}
+
+if (args is ["shards", var node])
+{
+    await ShardBench.RunAsync(node);
     return 0;
 }
 
