@@ -22,12 +22,17 @@ internal sealed class BackupProgress : IDisposable
     }
 
     /// <summary>Opens the directory of a file, as <see cref="PlainFiles.Of"/> does, and counts all reads.</summary>
-    public PlainFiles Reading(string path, out string name)
+    /// <remarks>After a cancellation, the next read throws.</remarks>
+    public PlainFiles Reading(string path, out string name, CancellationToken cancellationToken)
     {
         var files = PlainFiles.Of(path, out name);
         var length = new FileInfo(path).Length;
-        // A file that is read twice, first for its hash, fills the bar twice.
-        files.BytesRead = count => Set(_done >= length ? count : _done + count, length);
+        files.BytesRead = count =>
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            // A file that is read twice, first for its hash, fills the bar twice.
+            Set(_done >= length ? count : _done + count, length);
+        };
         return files;
     }
 

@@ -14,7 +14,9 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
     public async Task PrintBackupAsync(string path)
     {
         var store = new KvStateMachine(NodeMemory.ForReading());
-        var (snapshot, _, _) = await ClusterBackup.ReadAsync(PlainFiles.Of(path, out var name), name, store);
+        var files = PlainFiles.Of(path, out var name);
+        files.BytesRead = _ => cancellationToken.ThrowIfCancellationRequested();
+        var (snapshot, _, _) = await ClusterBackup.ReadAsync(files, name, store);
         await PrintAsync(store.State.Class, snapshot.Index, path);
     }
 

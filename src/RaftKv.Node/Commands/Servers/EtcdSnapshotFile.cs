@@ -16,7 +16,9 @@ namespace RaftKv.Node.Commands;
 /// <param name="path">The file.</param>
 /// <param name="skipHashCheck">Whether its hash may be absent or wrong.</param>
 /// <param name="output">Takes the description of its content.</param>
-internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWriter output)
+/// <param name="cancellationToken">Ends the reading.</param>
+internal sealed class EtcdSnapshotFile(
+    string path, bool skipHashCheck, TextWriter output, CancellationToken cancellationToken)
 {
     /// <summary>Whether a file is in etcd's format, and not in RaftKv's.</summary>
     public static async Task<bool> RecognizesAsync(string path)
@@ -82,7 +84,7 @@ internal sealed class EtcdSnapshotFile(string path, bool skipHashCheck, TextWrit
     private async Task<byte[]> ReadAsync(KvStateMachine store, KvOptions options)
     {
         using var progress = new BackupProgress(output, "reading");
-        using var file = await progress.Reading(path, out var name).OpenAsync(name);
+        using var file = await progress.Reading(path, out var name, cancellationToken).OpenAsync(name);
         return await SnapshotImport.ReadAsync(file, store, options.Limits, skipHashCheck);
     }
 

@@ -84,12 +84,12 @@ internal static class SnapshotCommand
         {
             file, skipHash,
         };
-        command.SetAction(async (parsed, _) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
             var json = await EtcdSnapshotFile.RecognizesAsync(backup)
-                ? await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output).VerifyAsync()
-                : BackupJson.OfVerified(backup, await DescribeAsync(backup, output));
+                ? await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output, cancellationToken).VerifyAsync()
+                : BackupJson.OfVerified(backup, await DescribeAsync(backup, output, cancellationToken));
             JsonOutput.Print(parsed, json);
             return ExitCode.Good;
         });
@@ -109,7 +109,7 @@ internal static class SnapshotCommand
         var disableAuth = UsersInBackup.DisableOption();
         var ofShards = new ShardRestoreFlags();
         flags.AddTo(command, [bump, compacts, skipHash, disableAuth, .. ofShards.All, .. ofEtcd.All]);
-        command.SetAction(async (parsed, _) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
             var (options, founders) = ofEtcd.Load(parsed, flags);
@@ -124,19 +124,19 @@ internal static class SnapshotCommand
                 RequireFit(options, founders, shards: 0);
                 ofShards.RequireNoCopies(parsed);
                 ofEtcd.AssignLogDirectory(parsed, options);
-                await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output)
+                await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output, cancellationToken)
                     .RestoreAsync(options, founders, by, disablesAuth);
             }
             else
             {
-                var parts = await DescribeAsync(backup, output);
+                var parts = await DescribeAsync(backup, output, cancellationToken);
                 RequireFit(options, founders, parts[^1].Shard);
                 var placement = ofShards.Place(parsed, parts, options, founders);
                 ofEtcd.AssignLogDirectory(parsed, options);
                 using var progress = new BackupProgress(output, "restoring");
                 await DataDirectory.CreateAsync(
                     options.DataDirectory, DataDirectory.RestoreOverData, (machine, disk) => StoreBackup.RestoreAsync(
-                        progress.Reading(backup, out var name), name,
+                        progress.Reading(backup, out var name, cancellationToken), name,
                         options.ToServerOptions(createScratchFile: machine.CreateScratchFile), founders, disk, by,
                         disablesAuth ? RestoredUsers.DisableAuthentication : null, placement));
             }
@@ -225,14 +225,15 @@ internal static class SnapshotCommand
         return parts;
     }
 
-    private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(string path, TextWriter output)
+    private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(
+        string path, TextWriter output, CancellationToken cancellationToken)
     {
         var details = new List<string>();
         var hasClass = false;
         IReadOnlyList<VerifiedPart> parts;
         using (var progress = new BackupProgress(output, "verifying"))
         {
-            var disk = progress.Reading(path, out var name);
+            var disk = progress.Reading(path, out var name, cancellationToken);
             parts = await StoreBackup.VerifyAsync(disk, name, NoteContent, NodeMemory.ForReading());
         }
 
