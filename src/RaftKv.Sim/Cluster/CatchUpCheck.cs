@@ -29,6 +29,7 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, SeedConfi
 
     private readonly List<(long AtWrite, TaskCompletionSource End)> _delays = [];
     private int _writes;
+    private bool _hasCaughtUp;
 
     /// <summary>Whether the values are allowed, and much larger than everything else.</summary>
     public bool IsPossible => configuration is
@@ -84,8 +85,7 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, SeedConfi
 
     private void RestartWithSmallLog()
     {
-        var configure = cluster.Configure;
-        cluster.Configure = options => WithSmallLog(configure(options));
+        cluster.Configure(WithSmallLog);
         foreach (var member in Members)
         {
             member.Host.Crash(isPowerLoss: false);
@@ -125,7 +125,7 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, SeedConfi
         var restores = new List<Term>();
         replica.SnapshotInstalled += () => restores.Add(replica.Raft.Term);
         // A restore waits twice.
-        replica.Snapshots.Delay = () => DelayFor(replica.Snapshots.NewestBytes / 2);
+        replica.HoldRestores(() => _hasCaughtUp ? Task.CompletedTask : DelayFor(replica.Snapshots.NewestBytes / 2));
         var breaksAt = _writes + world.Choose.Choose("connections break", Values);
         for (var goal = cluster.Checks.LastCommitted; replica.Applied < goal; world.Sleep(Pause))
         {
@@ -140,7 +140,7 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, SeedConfi
             EndDelays(_writes);
         }
 
-        replica.Snapshots.Delay = () => Task.CompletedTask;
+        _hasCaughtUp = true;
         EndDelays(long.MaxValue);
     }
 

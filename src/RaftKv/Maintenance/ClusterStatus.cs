@@ -128,6 +128,7 @@ internal sealed class ClusterStatus(int shard = 0)
     [
         .. Known.Where(server => server.Faults.Count > 0).Select(server => server.Id)
             .Union(from follower in Leader?.Followers ?? [] where follower.HasLostData select follower.Id)
+            .Union(from follower in Leader?.Followers ?? [] where follower.RepeatsSnapshots select follower.Id)
             .Select(NodeOf).Order().Select(id => id.Name),
         // Such a node cannot say it itself, because the handshake fails.
         .. _answers.Where(HasBadCertificate).Select(answer => answer.Address),

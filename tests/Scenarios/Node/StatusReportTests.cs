@@ -112,6 +112,16 @@ public sealed class StatusReportTests
     }
 
     [Fact]
+    public void A_follower_that_needs_snapshot_after_snapshot_needs_the_operator()
+    {
+        Answer("a:1", Server(1, Role.Leader) with { Followers = [new(new NodeId(3)) { RepeatsSnapshots = true }] });
+        Answer("b:1", Server(2, Role.Follower));
+
+        Assert.StartsWith("node 3: needs snapshot after snapshot", _report.Remarks().First(), StringComparison.Ordinal);
+        Assert.Equal("The health check fails for node 3; the reasons are above.", _report.Problem());
+    }
+
+    [Fact]
     public void The_report_names_the_server_whose_data_differs()
     {
         // The servers have applied different numbers of entries, but all know the state after entry 2000.

@@ -121,6 +121,7 @@ public class CodecTests
                 [
                     new(new NodeId(id.Get)) { Silence = TimeSpan.FromMilliseconds(index.Get), HasLostData = true },
                     new(new NodeId(7)) { SnapshotBytesReceived = term.Get, SnapshotBytes = 9, Refusal = "no" },
+                    new(new NodeId(8)) { RepeatsSnapshots = true },
                 ],
                 Refused = [new(new NodeId(8), "h:1", "why")],
                 Hashes = [new(new LogIndex(index.Get), (ulong)term.Get)],

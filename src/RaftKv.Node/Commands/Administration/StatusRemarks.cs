@@ -26,6 +26,9 @@ internal static class StatusRemarks
         foreach (var follower in server.Followers.Where(follower => follower.SnapshotBytes > 0))
             yield return $"{follower.Id.Name}: is receiving a snapshot, "
                 + Progress(follower.SnapshotBytesReceived, follower.SnapshotBytes);
+        foreach (var follower in server.Followers.Where(follower => follower.RepeatsSnapshots))
+            yield return $"{follower.Id.Name}: needs snapshot after snapshot, and does not catch up; it is slower than "
+                + "the clients' writes, or the leader's disk has no room to keep them";
         foreach (var text in server.Faults.Concat(server.Warnings))
             yield return $"{name}: {text}";
         foreach (var follower in server.Followers.Where(follower => follower.HasLostData))

@@ -84,7 +84,7 @@ public sealed class DefectTests
     {
         var settings = Calm() with { ChecksCatchUp = true };
         var sizes = spills ? settings.Sizes : settings.Sizes with { SpilledStates = 0 };
-        var scenario = new ClusterScenario(watch: (_, cluster) => cluster.Configure = WithSizes);
+        var scenario = new ClusterScenario(watch: (_, cluster) => cluster.Configure(WithSizes));
 
         var result = new Schedule(scenario, 1, settings).Run();
 
