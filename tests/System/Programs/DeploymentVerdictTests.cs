@@ -77,6 +77,17 @@ public sealed class DeploymentVerdictTests(SharedWorkers workers) : IClassFixtur
     }
 
     [PostgresFact]
+    public void Under_faults_a_new_copy_whose_migration_times_out_starts_again()
+    {
+        var service = Plain.WithEnvironment("CreatesTable", "yes").WithEnvironment("AtStart", AddColumn)
+            .WithPreviousEnvironment("AtStart", "").WithPreviousEnvironment("Export", "50");
+        var system = SystemOf(service) with { Faults = FaultKinds.Clocks, Targets = "db" };
+        var seed = Enumerable.Sequence(1UL, 50UL, 1UL).First(each => !system.ScheduleOf(each).Settings.Faults.IsCalm);
+
+        Assert.Null(workers.Run(system, seed).Single().Violation);
+    }
+
+    [PostgresFact]
     public void A_repeated_status_that_only_the_deployment_causes_fails()
     {
         Assert.Contains("got status 401", Run(Renaming.WithEnvironment("Status", "401"), CanarySeed).Violation);

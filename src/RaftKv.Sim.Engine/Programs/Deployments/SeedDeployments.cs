@@ -104,6 +104,9 @@ internal sealed class SeedDeployments(
         var builds = string.Join(", ", _all.SelectMany(deployment => deployment.Builds));
         _logs?.Complete();
         var counts = _all.ConvertAll(deployment => deployment.Tally.Count);
+        // If a failure has ended the deployment, the waits are not why the client has missed its end.
+        if (result.Verdict == SeedVerdict.Failed)
+            counts = counts.ConvertAll(count => count with { OutlastsPlan = false, OutlastsPlannedRollback = false });
         // A symptom belongs to no single deployment. The summary prints it after all of them.
         counts[^1] = counts[^1] with { Notes = [.. _symptoms?.Notes ?? []] };
         return (_symptoms?.AddTo(result) ?? result) with
