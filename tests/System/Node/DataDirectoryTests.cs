@@ -26,6 +26,30 @@ public sealed class DataDirectoryTests : IDisposable
         Assert.Contains("has no log and no snapshot", await RunAsync(ExitCode.Usage, ["inspect", _directory.Path]));
 
     [Fact]
+    public async Task A_converted_store_has_its_long_values()
+    {
+        var (plain, sharded) = (_directory.File("plain.backup"), _directory.File("sharded.backup"));
+        string[] values = [.. Enumerable.Range(0, Keys).Select(key => new string((char)('a' + key), 50_000))];
+        await RunAsync(ExitCode.Good, ["init", .. Flags("old")]);
+        await ServeAsync("old", async clerk =>
+        {
+            for (var key = 0; key < Keys; key++)
+                await clerk.PutAsync($"key{key}", values[key]);
+            await SaveAsync(plain);
+        });
+
+        var output = await RunAsync(ExitCode.Good, ["snapshot", "convert", plain, sharded, "--shards", "3"]);
+
+        Assert.Contains("etcd's clients will not work", output);
+        await RunAsync(ExitCode.Good, ["snapshot", "restore", sharded, .. Flags("new")]);
+        await ServeAsync("new", async clerk =>
+        {
+            for (var key = 0; key < Keys; key++)
+                Assert.Equal(values[key], await clerk.GetStringAsync($"key{key}"));
+        });
+    }
+
+    [Fact]
     public async Task A_sharded_store_is_saved_restored_and_recovered_on_new_volumes()
     {
         var backups = Directory.CreateDirectory(_directory.File("backups")).FullName;

@@ -1,8 +1,12 @@
 using System.CommandLine;
 using RaftKv.Client;
+using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
+using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
+using RaftKv.Scheduling;
+using RaftKv.Storage;
 
 namespace RaftKv.Node.Commands;
 
@@ -28,31 +32,56 @@ internal static class ConvertCommand
         {
             source, target, shards, dropUsers, force,
         };
-        command.SetAction(async (parsed, _) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var output = JsonOutput.TextStream(parsed);
             var file = new NewBackupFile(parsed.GetValue(target)!);
             var count = parsed.GetValue(shards)!.Value;
-            using var conversion =
-                await ReadAsync(parsed.GetValue(source)!, parsed.GetValue(dropUsers), parsed.GetValue(force), output);
-            using (var progress = new BackupProgress(output, "converting"))
-                await conversion.WriteAsync(file.Directory, file.Name, count, progress.Set);
+            var path = await RequireBackupAsync(parsed.GetValue(source)!);
+            using var conversion = await ReadAsync();
+            await WriteAsync();
             Report(parsed, conversion, file.Path, count);
             return ExitCode.Good;
+
+            async Task<StoreConversion> ReadAsync()
+            {
+                using var progress = new BackupProgress(output, "reading");
+                var disk = progress.Reading(path, out var name, cancellationToken);
+                return await StoreConversion.OpenAsync(
+                    disk, name, OptionsBeside(file), parsed.GetValue(dropUsers), parsed.GetValue(force));
+            }
+
+            async Task WriteAsync()
+            {
+                using var progress = new BackupProgress(output, "converting");
+                await conversion.WriteAsync(file.Directory, file.Name, count, (done, total) =>
+                {
+                    cancellationToken.ThrowIfCancellationRequested();
+                    progress.Set(done, total);
+                });
+            }
         });
         return command;
     }
 
-    private static async Task<StoreConversion> ReadAsync(
-        string path, bool dropsUsers, bool ignoresLocks, TextWriter output)
+    private static async Task<string> RequireBackupAsync(string path)
     {
         if (!File.Exists(path))
             throw new UsageException($"There is no file {path}.");
         if (await EtcdSnapshotFile.RecognizesAsync(path))
             throw new UsageException($"{path} has etcd's format. Make the backup with `raftkv snapshot save`.");
-        using var progress = new BackupProgress(output, "reading");
-        var disk = progress.Reading(path, out var name);
-        return await StoreConversion.OpenAsync(disk, name, NodeMemory.ForReading(), dropsUsers, ignoresLocks);
+        return path;
+    }
+
+    /// <summary>Values that exceed the heap wait beside the new file. A temporary folder may be in memory.</summary>
+    private static KvOptions OptionsBeside(NewBackupFile file)
+    {
+        var account = new MemoryAccount(NodeMemory.LimitBytes);
+        var files = 0;
+        var values = new ValueMemory(long.MaxValue, CreateFile) { Account = account };
+        return new KvOptions { Memory = account, ValueMemory = values };
+
+        ScratchFile CreateFile() => new($"{file.Path}.values{++files}{TemporaryFiles.Suffix}");
     }
 
     private static void Report(ParseResult parsed, StoreConversion conversion, string path, int shards)
