@@ -48,6 +48,12 @@ internal sealed class KnownCluster
     /// <summary>The <see cref="Nodes"/> and the <see cref="Learner"/>.</summary>
     public List<Machine> AllNodes => Learner is null ? Nodes : [.. Nodes, Learner];
 
+    /// <summary>The machines that a node's options name, if the operator never updates those.</summary>
+    public Dictionary<Machine, IReadOnlyList<Machine>> Contacts { get; } = [];
+
+    /// <summary>The machines that a node's options name.</summary>
+    public IReadOnlyList<Machine> NamedBy(Machine machine) => Contacts.GetValueOrDefault(machine, Nodes);
+
     /// <summary>The running servers of a node.</summary>
     public static IEnumerable<KvServer> ServersOf(Machine machine) =>
         machine.Node is { } node ? [node.Server, .. node.Shards?.Shards ?? []] : [];

@@ -54,8 +54,13 @@ internal static class ServerOptions
             {
                 ValueMemory = memory,
                 Sizes = configuration.Sizes,
-                // Only a heap with a limit can be full.
-                Memory = configuration.ClusterFaults.FullHeapEvery > TimeSpan.Zero ? new MemoryAccount(1 << 30) : null,
+                Memory = configuration switch
+                {
+                    { Operator.Grows: true } => new MemoryAccount(OperatorSettings.GrownHeapBytes),
+                    // Only a heap with a limit can be full.
+                    { ClusterFaults.FullHeapEvery.Ticks: > 0 } => new MemoryAccount(1 << 30),
+                    _ => null,
+                },
             },
         };
 

@@ -40,6 +40,9 @@ internal sealed class SimCluster
         Current = NewCluster("the first cluster", configuration.Shards);
         while (_machines.Count < (configuration.Operator is null ? configuration.Nodes : MachinesOfOperator))
             AddMachine();
+        // A grown store needs all these, and a spare one.
+        if (configuration.Operator is { Grows: true })
+            AddMachine();
         Current.Nodes.AddRange(_machines.Take(configuration.Nodes));
         if (configuration.Operator is not null)
             return;

@@ -42,6 +42,8 @@ internal sealed class HealthWatch
             throw Promise.Health.Broken($"{machine.Address} is ready as a voter, but has no vote");
         foreach (var server in voters.Where(server => report.IsHealthy && Votes(server) && !server.Replica.IsStopped))
         {
+            if (HasLeftController(server))
+                continue;
             var next = server.Replica.Applied.Next;
             if (cluster.Groups[server.Group.Value].AppliedAt(next) is { } at && at < asked - HealthCheck.Timeout)
             {
@@ -91,6 +93,10 @@ internal sealed class HealthWatch
     }
 
     private static bool Votes(KvServer server) => server.Replica.Raft.Configuration.IsVoter(server.Replica.Raft.Id);
+
+    /// <summary>A node that has missed its removal from the controller may go on with its shards.</summary>
+    private bool HasLeftController(KvServer server) => server.Settings.IsController
+        && _site.Cluster.Groups[0].Members is { } members && members.Find(server.Replica.Raft.Id) is null;
 
     private async Task MonitorAsync(NodePlatform platform, IDecisions choose)
     {

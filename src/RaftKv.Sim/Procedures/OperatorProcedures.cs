@@ -21,6 +21,7 @@ internal sealed class OperatorProcedures
     private readonly EtcdFlagProcedures _flags;
     private readonly UnrestProcedures _unrest;
     private readonly LastingLearner _learner;
+    private readonly GrownStoreProcedures _grown;
 
     /// <summary>The procedures with their weights. Each returns false if the cluster is not fit for it.</summary>
     private readonly (int Weight, Func<bool> Run)[] _procedures;
@@ -51,7 +52,13 @@ internal sealed class OperatorProcedures
             (2, _flags.Change), (_settings.KeepsDirectories ? 0 : 2, _flags.LoseDirectory), (1, _flags.Restart),
             (losesLogs, logs.Lose), (_settings.LosesFounders ? 6 : 0, _flags.LoseTwoFounders),
         ];
-        _procedures = _settings.UsesEtcdFlags ? withFlags :
+        _grown = new GrownStoreProcedures(_site, shards);
+        (int, Func<bool>)[] whenGrown =
+        [
+            (6, new ReplacementProcedures(_site, shards).Replace), (3, _grown.Shrink), (1, _grown.ChangeCopies),
+            (2, new RestoreProcedures(_site, _backups).Restore), (1, new StatusProcedures(_site).Outage),
+        ];
+        _procedures = _settings.Grows ? whenGrown : _settings.UsesEtcdFlags ? withFlags :
         [
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
@@ -86,6 +93,8 @@ internal sealed class OperatorProcedures
             _flags.Certify();
         if (!foundsWithFlags)
             Found();
+        if (_settings.Grows)
+            _grown.Grow();
         _site.Health.Monitor.Start();
         _site.BeginFaults();
         if (foundsWithFlags)
@@ -161,6 +170,8 @@ internal sealed class OperatorProcedures
             _learner.During(RunAnyInUnrest);
         else
             RunAny();
+        if (_settings.Grows)
+            _grown.RequireRoom();
     }
 
     private void RunAnyInUnrest()

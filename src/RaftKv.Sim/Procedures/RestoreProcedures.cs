@@ -20,6 +20,9 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
     private bool _hasKeptRevision;
     private long _largestBump;
 
+    /// <summary>Such a store fits only on as many machines as it had.</summary>
+    private bool IsGrown => site.Configuration.Operator!.Grows;
+
     public bool Restore()
     {
         backups.Finish();
@@ -48,7 +51,7 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
     {
         var former = backup.Parts.SelectMany(each => each.Part.Members.Voters).DistinctBy(ReplicaId.NodeOf).Count();
         int[] counts = backup.Shards == 0 ? [1, 2, 3, 3, 3, 3] : [1, 2, 3, 4, former, site.Machines.Count];
-        return site.Pick(site.Machines, site.Pick(counts));
+        return site.Pick(site.Machines, IsGrown ? former : site.Pick(counts));
     }
 
     /// <summary>Replaces the cluster, which has stopped.</summary>
@@ -73,7 +76,8 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
         cluster.Nodes.AddRange(nodes);
         var founders = new Configuration(nodes.Select(node => node.Member));
         var isPlainCopy = bump == 0 && backup.Shards == 0 && site.Often("any state machine");
-        int? copies = backup.Shards > 0 && site.Often("copies") ? 1 + site.Choose.Choose("number", nodes.Length) : null;
+        var namesCopies = backup.Shards > 0 && !IsGrown && site.Often("copies");
+        int? copies = namesCopies ? 1 + site.Choose.Choose("number", nodes.Length) : null;
         VerifiedPart[] parts = [.. backup.Parts.Select(each => each.Part)];
         var planned = backup.Shards > 0 ? new RestorePlacement(parts, founders, copies).Shards : [];
         RequireRefusals(nodes[0], backup, RestoreAsync);

@@ -15,6 +15,8 @@ internal sealed class ShardProcedures(Site site)
 
     private List<Machine> Nodes => site.Cluster.Nodes;
 
+    private bool IsGrown => site.Configuration.Operator!.Grows;
+
     /// <summary>A key in a shard.</summary>
     public static string KeyIn(int shard, int shards) => Enumerable.Range(0, 1000).Select(number => $"s{number}")
         .First(key => shards == 0 || ShardMap.ShardOf(key, shards) == shard);
@@ -58,10 +60,7 @@ internal sealed class ShardProcedures(Site site)
         if (!returns)
             (machine.Id, machine.Directory) = (site.NewId(), site.NewDirectory());
         site.Say($"lets node {machine.Id} at {machine.Address} join the store");
-        site.Provision(machine);
-        Site.Assign(machine, site.Cluster);
-        // A wrong number counts only until the node has the map.
-        machine.Serve(site.Cluster.Shards + site.Choose.Choose("wrong number", 2), joins: true, [.. Nodes]);
+        Start(machine);
         if (!site.HasFaults && !returns && site.Often("asks early"))
             site.Health.RequireFailure(machine, "shards", "it has not joined the store");
         var map = Run("join", administrator => administrator.JoinAsync([new(machine.Id, machine.Address)]));
@@ -69,6 +68,24 @@ internal sealed class ShardProcedures(Site site)
         RequireBalance(map);
         site.Insist("the wait for the map", () => machine.Shards?.Map?.Version >= map.Version);
     }
+
+    /// <summary>Runs <c>serve --join</c>. In a grown store, the node gets the address of one other node.</summary>
+    public void Start(Machine machine)
+    {
+        var cluster = site.Cluster;
+        site.Provision(machine);
+        Site.Assign(machine, cluster);
+        if (IsGrown)
+            cluster.Contacts[machine] = [site.Pick(Nodes)];
+        // A wrong number counts only until the node has the map.
+        var shards = cluster.Shards + site.Choose.Choose("wrong number", 2);
+        machine.Serve(shards, joins: true, [.. cluster.NamedBy(machine)]);
+    }
+
+    /// <summary>Runs a command once. In a grown store, it gets the address of one node.</summary>
+    /// <returns>Its failure; null if it has succeeded.</returns>
+    public ClerkException? Ask(Func<Clerk, Task> command) =>
+        site.Ask(command, endpoints: IsGrown ? [site.Pick(Nodes).Address] : null);
 
     /// <summary>Moves the shards away from a node. Unless it is a member of the controller, it stops then.</summary>
     public void Leave(Machine machine)
@@ -132,10 +149,14 @@ internal sealed class ShardProcedures(Site site)
     }
 
     /// <summary>Repeats a command until it succeeds. Then each shard must be where the map says.</summary>
-    private ShardMap Run(string what, Func<ShardAdministrator, Task<ShardMap>> command)
+    public ShardMap Run(string what, Func<ShardAdministrator, Task<ShardMap>> command)
     {
         ShardMap? map = null;
-        site.Insist($"client shards {what}", async clerk =>
+        site.Hesitate();
+        site.Insist($"client shards {what}", () => Ask(RunAsync) is null);
+        return map!;
+
+        async Task RunAsync(Clerk clerk)
         {
             await using var administrator = new ShardAdministrator(clerk);
             map = await command(administrator);
@@ -150,7 +171,6 @@ internal sealed class ShardProcedures(Site site)
                         .SequenceEqual(map.Shards[shard - 1]),
                     $"`shards {what}` has ended, but shard {shard} has the members {members}");
             }
-        });
-        return map!;
+        }
     }
 }

@@ -281,7 +281,7 @@ internal sealed class Site
     {
         this.Hesitate();
         Assign(machine, Cluster);
-        machine.Serve(Cluster.Shards, joins, Cluster.Nodes);
+        machine.Serve(Cluster.Shards, joins, Cluster.NamedBy(machine));
     }
 
     /// <summary>Runs a command that a fault may interrupt.</summary>
@@ -336,6 +336,8 @@ internal sealed class Site
     {
         machine.Stop();
         machine.Directory = NewDirectory();
+        if (Configuration.Operator!.Grows)
+            Cluster.Contacts[machine] = [.. Cluster.Nodes];
         Assign(machine, Cluster);
         Insist(what, () =>
         {
@@ -344,7 +346,8 @@ internal sealed class Site
             Promise.WholeOrNothing.Require(
                 isDone || hadFaults || !CommandFaults.IsDiskFull || machine.Files.Names.Count == 0,
                 $"{what} leaves {string.Join(", ", machine.Files.Names)} on the full disk of {machine.Address}");
-            var refusal = machine.TryServe(Often("option") ? Cluster.Shards : 0, joins: false, Cluster.Nodes);
+            var refusal =
+                machine.TryServe(Often("option") ? Cluster.Shards : 0, joins: false, Cluster.NamedBy(machine));
             Promise.WholeOrNothing.Require(
                 refusal is null ? KnownCluster.ServersOf(machine).Count() == 1 + (shards ?? Cluster.Shards)
                     : !isDone && refusal is MissingStorageException,

@@ -12,9 +12,11 @@ internal static class ClusterSimplifications
     /// <summary>Each step simplifies one setting, or returns equal settings.</summary>
     public static IReadOnlyList<Func<SeedConfiguration, SeedConfiguration>> All { get; } =
     [
-        old => old with { SideGroups = 0, Shards = 0 },
+        old => old.Operator is { Grows: true } ? old : old with { SideGroups = 0, Shards = 0 },
         old => old.Nodes > 3 ? old with { Nodes = 3 } : old,
-        old => old is { Nodes: > 1, Bottleneck: null } ? old with { Nodes = old.Nodes - 1 } : old,
+        old => old is { Nodes: > 1, Bottleneck: null, Operator: not { Grows: true } }
+            ? old with { Nodes = old.Nodes - 1 }
+            : old,
         old => old with { ClusterFaults = old.ClusterFaults with { UpgradesFrom = 0 } },
         old => old with { ClusterFaults = old.ClusterFaults with { TurnsTakeTime = false } },
         old => old with { ClusterFaults = old.ClusterFaults with { SpareDiskBytes = 0 } },

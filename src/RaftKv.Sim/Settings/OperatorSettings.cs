@@ -9,6 +9,9 @@ namespace RaftKv.Sim.Settings;
 /// <summary>The operator of a seed.</summary>
 internal sealed record OperatorSettings
 {
+    /// <summary>The heap of each node in a store that <see cref="Grows"/>.</summary>
+    public const int GrownHeapBytes = 300_000;
+
     /// <summary>How many things the operator does, one after the other.</summary>
     [JsonPropertyName("acts")]
     public required int Procedures { get; init; }
@@ -45,6 +48,9 @@ internal sealed record OperatorSettings
 
     /// <summary>Whether any procedure may meet unrest, and a <see cref="LastingLearner"/>.</summary>
     public bool IsUntidy { get; init; }
+
+    /// <summary>Whether the store outgrows its nodes; see <see cref="GrownStoreProcedures"/>.</summary>
+    public bool Grows { get; init; }
 
     /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
     public bool ChangesToEtcdFlags() => UsesEtcdFlags && FirstProtocol < ProtocolVersions.Supported.Newest;
@@ -114,10 +120,36 @@ internal sealed record OperatorSettings
             UnlikeServers = [0],
             ValuesOnDisk = OneIn(3, SomeServers),
         };
+        if (shards > 0 && choose.Choose("grows", 4) == 3)
+            return Grown(seed);
         if (hasEtcdClients)
             return EtcdSettings.ChoicesForOperator(seed, choose);
         return hasUsers ? OperationSettings.WithUsers(seed, choose) : seed;
     }
+
+    /// <summary>The clients write little, so the operator's own keys decide how full the nodes are.</summary>
+    private static SeedChoices Grown(SeedChoices seed) => seed with
+    {
+        Operator = seed.Operator! with
+        {
+            Grows = true,
+            IsUntidy = false,
+            Procedures = 3,
+            FirstProtocol = ProtocolVersions.Supported.Newest,
+        },
+        Nodes = [GrownStoreProcedures.Copies],
+        Shards = GrownStoreProcedures.Size,
+        Operations = null,
+        Mix = null,
+        Duration = [16, 48],
+        LongValuePercent = [0],
+        ThinkTime = [2],
+        AppendBytes = [64 * 1024],
+        ChunkBytes = [8 * 1024, 64 * 1024],
+        SegmentKilobytes = [64],
+        SnapshotRate = [0],
+        ValuesOnDisk = [0],
+    };
 
     /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>
     private static OperationSettings DrawOperations(TimeSpan electionTimeout, IDecisions choose) => new()

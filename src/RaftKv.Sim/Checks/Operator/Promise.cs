@@ -56,6 +56,10 @@ internal sealed record Promise(string Name, string Explanation)
         "members and shards are where the operator wants them",
         "A command that changes the members or moves shards ends when the change is complete.");
 
+    public static readonly Promise Room = new(
+        "a node gets no more than it can hold",
+        "A command refuses a move that would fill a node. If it is forced, the node refuses what exceeds its heap.");
+
     public static readonly Promise LostData = new(
         "a member that has lost its data does not start",
         "etcd's flags stay the same after a loss. So a member without data asks the others whether it has run.");
