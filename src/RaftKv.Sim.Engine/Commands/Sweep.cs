@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
-using RaftKv.Sim.Programs;
 using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;

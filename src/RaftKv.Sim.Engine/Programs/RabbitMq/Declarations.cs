@@ -175,12 +175,9 @@ internal sealed class Declarations(BrokerConnection connection, VirtualHost host
         if (QueueArguments.TypeOf(wanted.Arguments) == "stream")
             throw AmqpException.Missing("streams", "Use a classic queue or a quorum queue in tests.");
         if (!host.Queues.ContainsKey(wanted.Name))
-        {
             RequireValid(wanted, subject);
-            host.Queues.Add(wanted.Name, wanted);
+        if (host.Queues.TryAdd(wanted.Name, wanted))
             return;
-        }
-
         var old = Queue(wanted.Name);
         if (old.Owner != wanted.Owner)
             throw AmqpException.Locked($"cannot obtain exclusive access to locked {subject}");
