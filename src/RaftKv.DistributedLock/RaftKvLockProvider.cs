@@ -15,8 +15,8 @@ public sealed class RaftKvLockProvider(Clerk clerk, string prefix = "locks/", Ti
 {
     /// <summary>Creates a lock. This asks no server.</summary>
     /// <param name="name">
-    /// The name. With the prefix and up to 17 more bytes, or 27 with shards, it must fit into a key (1 KiB unless the
-    /// servers say otherwise).
+    /// The name. With the prefix and up to 17 more bytes, it must fit into a key (1 KiB unless the servers say
+    /// otherwise).
     /// </param>
     public IDistributedLock CreateLock(string name)
     {

@@ -109,6 +109,8 @@ internal sealed class GroupClient : IDisposable
                 {
                     case KvStatus.Ok:
                         return reply.Result;
+                    case KvStatus.Rejected when inDoubt && reply.Result.Refusal?.Reason == KvReason.Sharded:
+                        return ClerkFailures.OutcomeUnknown(operation.Request, "the store has shards now");
                     // The rejection did not go through the log, but another server may have logged an earlier attempt.
                     case KvStatus.Rejected when inDoubt && reply.Result.Revision == 0:
                         return ClerkFailures.OutcomeUnknown(operation.Request, reply.Detail);

@@ -37,9 +37,14 @@ internal sealed class LockQueueKeys(KvKey name, Func<KvRequest, ValueTask<KvResu
     /// </summary>
     public static KvKey Tagged(KvKey name)
     {
+        // A longer name may fit into a key of 1 KiB with its lease, but not with a tag, too.
+        const int LongestKeptName = 997;
+        if (!ShardMap.TagOf(name).IsEmpty)
+            return new KvKey(name.Span);
         var hash = unchecked((uint)XxHash3.HashToUInt64(name.Span));
-        KvKey tag = ShardMap.TagOf(name).IsEmpty ? "{" + $"{hash:x8}" + "}" : "";
-        return new KvKey([.. tag.Span, .. name.Span]);
+        KvKey tag = "{" + $"{hash:x8}" + "}";
+        var rest = name.Length <= LongestKeptName ? name : (KvKey)Convert.ToHexString(XxHash128.Hash(name.Span));
+        return new KvKey([.. tag.Span, .. rest.Span]);
     }
 
     /// <summary>Reads the queue at one revision.</summary>

@@ -95,6 +95,17 @@ public sealed class TaggedKeyTests
         Assert.True(second.Token > first.Token);
     });
 
+    [Theory]
+    [InlineData(997)]
+    [InlineData(1007)]
+    public void The_longest_names_of_a_plain_store_stay_separate_locks(int length) => Use(Shards, async clerk =>
+    {
+        await using var held = await clerk.LockAsync("a".PadLeft(length));
+        await using var other = await clerk.TryLockAsync("b".PadLeft(length));
+        Assert.NotNull(other);
+        Assert.Null(await clerk.TryLockAsync("a".PadLeft(length)));
+    });
+
     [Fact]
     public void A_plain_store_gets_no_question_no_tag_and_no_chosen_id() => OperatorLab.Run(lab =>
     {

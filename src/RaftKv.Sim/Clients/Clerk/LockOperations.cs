@@ -22,8 +22,8 @@ internal sealed class LockOperations
     /// <summary>The second name lies below the first, but is another lock.</summary>
     private static readonly string[] _names = ["lock/a", "lock/a", "lock/a", "lock/a/b"];
 
-    /// <summary>Only the first of these has a tag of its own.</summary>
-    private static readonly string[] _namesWithBraces = ["{t}lock", "{}lock{t}", "lock{"];
+    /// <summary>With a derived tag and a lease, these still fit the smallest limit for keys.</summary>
+    private static readonly string[] _namesOnShards = ["l", "l", "l", "l/b", "{t}l", "{}l", "l{"];
 
     private readonly Queue[] _queues;
     private readonly Deadlines? _deadlines;
@@ -35,7 +35,7 @@ internal sealed class LockOperations
     public LockOperations(CheckedStore store, Deadlines? deadlines)
     {
         _deadlines = deadlines;
-        string[] names = store.IsSharded ? [.. _names, .. _namesWithBraces] : _names;
+        var names = store.IsSharded ? _namesOnShards : _names;
         _queues = Array.ConvertAll(names, name =>
         {
             var stored = store.IsSharded ? RequestRules.QueueOf(name) : name;
