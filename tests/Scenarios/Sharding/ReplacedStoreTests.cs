@@ -20,7 +20,8 @@ public sealed class ReplacedStoreTests
         var store = lab.Found(3, before);
         var resume = BeginAndPause(lab, store, clerk => PutAllAsync(clerk, "old"), clerk => PutAllAsync(clerk, "new"));
         // After a power loss, the connections would seem open, and writes on them would be in doubt.
-        Array.ForEach(store, node => node.Host.Crash(isPowerLoss: false));
+        Array.ForEach(store, node => node.LosesPower = false);
+        Stop(store);
         lab.Sleep(1_000);
         var awaitEnd = resume();
         lab.Sleep(1_000);
