@@ -6,7 +6,11 @@ namespace RaftKv.Sim.Faults;
 /// Stalls a request between two of its steps: a message is late, or its receiver is paused just as it arrives. The
 /// receiver then goes on with an old answer. A pause at a random time rarely hits that millisecond.
 /// </summary>
-/// <remarks>All pairs of hosts that have talked are equally likely. Otherwise polling would draw most stalls.</remarks>
+/// <remarks>
+/// All pairs of hosts that have talked are equally likely. Otherwise polling would draw most stalls. In a test with
+/// properties, long stalls go on after the other faults, and <c>Always</c> then runs only once a second.
+/// docs/reference/simulated-programs.md says what a test must allow for.
+/// </remarks>
 internal sealed class MessageStalls : RepeatingFaults
 {
     /// <summary>A request with a transaction takes about this many messages.</summary>

@@ -114,7 +114,9 @@ internal static class StoreLayout
         SnapshotHeader.TryParseName(name, out var group, out _) && group != GroupId.First;
 
     private static ForeignStorageException HasNoShards(int wanted) => new(
-        LayoutFile.Name, $"the store has no shards and cannot get any, but Shards is {wanted}. Leave out Shards.");
+        LayoutFile.Name,
+        $"the store has no shards, but Shards is {wanted}. Leave out Shards. To move the store to shards, "
+        + "use `raftkv snapshot convert`.");
 
     private static ForeignStorageException NeedsShards() => new(
         LayoutFile.Name,
