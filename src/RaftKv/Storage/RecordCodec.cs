@@ -121,7 +121,7 @@ internal static class RecordCodec
             if (bytes < 0 || bytes > input.Length - EntryHeaderBytes)
                 return false;
             var kind = (EntryKind)input[8];
-            var data = skipsCommands && kind == EntryKind.Command ? [] : GC.AllocateUninitializedArray<byte>(bytes);
+            var data = skipsCommands && kind == EntryKind.Command ? [] : new byte[bytes];
             input.Slice(EntryHeaderBytes, data.Length).CopyTo(data);
             entries[i] = new LogEntry(new(firstIndex + i), new(Int64(input)), kind, data);
             input = input[(EntryHeaderBytes + bytes)..];
