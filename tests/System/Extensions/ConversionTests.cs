@@ -5,6 +5,7 @@ using RaftKv.Client;
 using RaftKv.DistributedLock;
 using RaftKv.Extensions;
 using RaftKv.Node.Commands;
+using RaftKv.Node.Startup;
 using RaftKv.Scenarios.Node;
 using Xunit;
 

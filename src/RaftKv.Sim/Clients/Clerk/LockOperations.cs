@@ -203,7 +203,7 @@ internal sealed class LockOperations
     }
 
     /// <summary>An owner counts four fifths of its lease, so a server's clock may be a quarter too fast.</summary>
-    private void CheckOwner(Claim claim) => claim.Job.Require(
+    private static void CheckOwner(Claim claim) => claim.Job.Require(
         claim is not { Held.IsHeld: true, Lease: { EndedAt: not null, IsAttacked: false } lease }
             || (lease.HasExpired && claim.Oracle.FastestPercent > 120),
         OneOwner, "still holds it, but its lease has ended");
