@@ -34,6 +34,18 @@ public sealed class TaggedKeyTests
     }, seeds: 1);
 
     [Theory]
+    [InlineData("{a")]
+    [InlineData("{}")]
+    public void A_prefix_without_a_whole_tag_is_read_from_all_shards(string prefix) => Use(Shards, async clerk =>
+    {
+        string[] keys = [.. Enumerable.Range(0, 10).Select(number => prefix + number + "}")];
+        foreach (var key in keys)
+            await clerk.PutAsync(key, "");
+
+        Assert.Equal(keys, (await clerk.ScanAsync(prefix)).Items.Select(item => $"{item.Key}"));
+    });
+
+    [Theory]
     [InlineData(0)]
     [InlineData(Shards)]
     public void Leases_for_keys_are_listed_renewed_and_ended(int shards) => Use(shards, async clerk =>
