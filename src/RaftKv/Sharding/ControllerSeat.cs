@@ -12,9 +12,18 @@ internal sealed class ControllerSeat(int old, ShardNode successor)
     private readonly NodeId _old = new(old);
     private readonly NodeId _new = new(successor.Id);
 
-    /// <exception cref="KvRejectedException">The controller would not accept the successor.</exception>
+    /// <exception cref="KvRejectedException">The successor cannot take the place.</exception>
     public void RequirePossible(Configuration members)
     {
+        if (members.IsVoter(_old) && members.IsVoter(_new)
+            && members.Members.Count(member => member.VotesInNew) <= ShardReports.SafeCopies)
+        {
+            throw new KvRejectedException(
+                $"Node {_new.Value} is in the controller already, so the controller would lose a voter, and stop "
+                + $"at the next failure. Name a node with an id above {members.HighestId.Value}. To shrink the "
+                + $"controller anyway, use `member remove {_old.Value}`.");
+        }
+
         if (members.Find(_old) is null || members.Find(_new) is not null || _new > members.HighestId)
             return;
         throw new KvRejectedException(

@@ -199,16 +199,23 @@ public sealed partial class ShardHost : IDisposable
     /// <summary>Why this node cannot serve its shards; <see langword="null"/> if it can.</summary>
     private string? Fault()
     {
+        const string NoMap = "no other node has sent the map of the shards; check the addresses in Members";
         var (id, controller) = (Node.Options.Id, _controller.Replica.Raft);
         // Only members of the controller get its messages, and so a term.
         if (_replicas.Exists(replica => replica.HasLostData) || (controller.IsBlank && controller.Term > Term.Zero))
             return $"{id.Name} {ReplicaNotices.LostData}, with `client shards replace`";
         if (_replicas.FindIndex(replica => replica.MayOweVote) is >= 0 and var index)
-            return $"{id.Name} lacks the data of shard {index + 1}, and waits for the leader of that shard";
+        {
+            // Only the map tells a lost shard from one that belongs on other nodes.
+            return Map is null
+                ? NoMap
+                : $"{id.Name} lacks the data of shard {index + 1}, and waits for the leader of that shard";
+        }
+
         if (IsInController && (Map is not null || Shards.Any()))
             return null;
         if (Map is null)
-            return "no other node has sent the map of the shards; check the addresses in Members";
+            return NoMap;
         return Map.Nodes.Any(node => node.Id == id.Value)
             ? null
             : $"{id.Name} is not part of the store; add it with `client shards join`";

@@ -59,6 +59,35 @@ public sealed class LostNodeTests
     });
 
     [Fact]
+    public void A_replacement_does_not_take_the_spare_voter_from_the_controller() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 2).GrowTo(4);
+        store.Run(shards => shards.LeaveAsync([1]));
+
+        var failure = Assert.Throws<KvRejectedException>(
+            () => store.Run(shards => shards.ReplaceAsync(1, new ShardNode(2, store[2].Address))));
+
+        Assert.Contains("Node 2 is in the controller already", failure.Message);
+        Assert.Equal([1, 2, 3], store.ChangeController());
+    });
+
+    [Fact]
+    public void A_node_without_the_map_does_not_miss_the_shards_of_other_nodes() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 2).GrowTo(4);
+        store.Run(shards => shards.MoveAsync(1, [1, 2, 3]));
+        store.Run(shards => shards.MoveAsync(2, [2, 3, 4]));
+        lab.Sleep(6_000);
+        for (var id = 1; id <= 3; id++)
+            store[id].Stop();
+
+        store.Restart(4);
+        lab.Sleep(3_000);
+
+        Assert.StartsWith("no other node has sent the map", Assert.Single(store[4].Server!.Node.Health.Faults));
+    });
+
+    [Fact]
     public void No_command_sends_a_shard_to_a_dead_node() => Run(lab =>
     {
         var store = new GrownStore(lab, shards: 6).GrowTo(5);
