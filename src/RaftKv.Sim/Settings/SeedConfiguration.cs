@@ -74,7 +74,7 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it ends with a <see cref="Cluster.ShrinkCheck"/>, if its limits allow that.</summary>
     public bool ChecksShrinking { get; init; }
 
-    /// <summary>Whether it ends with a <see cref="Cluster.CatchUpCheck"/>, if its limits allow that.</summary>
+    /// <summary>Whether it ends with a <see cref="Sim.Faults.CatchUpCheck"/>, if its limits allow that.</summary>
     public bool ChecksCatchUp { get; init; }
 
     /// <summary>Whether all requests have spans; see <see cref="Checks.SpanCheck"/>.</summary>

@@ -4,6 +4,7 @@ using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim;
 using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Faults;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;

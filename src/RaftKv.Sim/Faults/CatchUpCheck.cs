@@ -1,11 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Server;
-using RaftKv.Sim.Faults;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Cluster;
+namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Fills a store at rest far beyond the memory of its log, while a follower is cut off. The follower must then catch up
