@@ -236,8 +236,11 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
             throw new KvRejectedException($"The successor of node {old} needs a new id, and an empty directory.");
         var map = await ReadAsync(cancellationToken);
         var controller = await ReadControllerAsync(cancellationToken);
-        if (controller.Find(new NodeId(old)) is null && !map.Nodes.Any(node => node.Id == old || node == successor))
+        var isUnknown = controller.Find(new NodeId(old)) is null && map.Nodes.All(node => node.Id != old);
+        if (isUnknown && !map.Nodes.Contains(successor))
             throw new KvRejectedException($"The store has no node {old}. To add a node, use `shards join`.");
+        if (isUnknown)
+            Report($"Warning: the store has no node {old}. Unless you repeat its replacement, check that id.");
         seat.RequirePossible(controller);
         for (var shard = 1; shard <= map.Shards.Count; shard++)
         {

@@ -54,6 +54,20 @@ public sealed class ShardViewScenarios
     });
 
     [Fact]
+    public void A_node_without_the_map_is_not_shown_as_empty() => Run(lab =>
+    {
+        var nodes = Grow(lab);
+        Array.ForEach(nodes, node => node.Stop());
+        nodes[3].Serve(Shards, joins: true, [nodes[0]]);
+        lab.Sleep(1_000);
+
+        var report = Status(lab, nodes[3]);
+
+        Assert.Null(report.Map);
+        Assert.Equal(["SHARDS", "-"], report.Rows().Take(2).Select(row => row[^2]));
+    }, seeds: 1);
+
+    [Fact]
     public void A_shard_without_any_running_copy_is_a_problem() => Run(lab =>
     {
         var nodes = lab.Found(1, Shards);

@@ -72,6 +72,16 @@ public sealed class LostNodeTests
     });
 
     [Fact]
+    public void The_replacement_of_an_unknown_node_by_a_known_one_warns() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 2).GrowTo(4);
+
+        store.Run(shards => shards.ReplaceAsync(99, new ShardNode(4, store[4].Address)));
+
+        Assert.Contains(store.Reports, line => line.Contains("has no node 99", StringComparison.Ordinal));
+    });
+
+    [Fact]
     public void A_node_without_the_map_does_not_miss_the_shards_of_other_nodes() => Run(lab =>
     {
         var store = new GrownStore(lab, shards: 2).GrowTo(4);

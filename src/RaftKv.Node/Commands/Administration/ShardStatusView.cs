@@ -26,7 +26,7 @@ internal sealed class ShardStatusView(StoreStatus store)
         return node with
         {
             StoreBytes = copies.Sum(copy => copy.StoreBytes),
-            MaxStoreBytes = knowsQuota ? node.MaxStoreBytes : 0,
+            MaxStoreBytes = knowsQuota && store.Map is not null ? node.MaxStoreBytes : 0,
             DiskDelay = copies.Append(node).Max(copy => copy.DiskDelay),
             IsShortOfMemory = copies.Append(node).Any(copy => copy.IsShortOfMemory),
         };
@@ -35,7 +35,10 @@ internal sealed class ShardStatusView(StoreStatus store)
     /// <summary>Adds the shards of a node to its row.</summary>
     public StatusDocument.Node Complete(StatusDocument.Node row, ServerStatus node)
     {
-        var isInMap = store.Map?.Nodes.Any(each => each.Id == node.Id.Value) == true;
+        // Without a map, no shard was asked. The node must not look empty.
+        if (store.Map is not { } map)
+            return row with { StoreBytes = null, MaxStoreBytes = null };
+        var isInMap = map.Nodes.Any(each => each.Id == node.Id.Value);
         if (isInMap && !node.IsStarting && store.First.Members.Find(node.Id) is null)
             row = row with { Role = "storage", Term = null, Commit = null, Applied = null, Leader = null, Lag = null };
         var copies = CopiesOn(node.Id).ToArray();
