@@ -59,6 +59,15 @@ internal sealed class AskedNode(Clerk clerk, string address, CancellationToken c
         return result.Reply?.Server is { } status ? new ServerAnswer(address, status, null) : Fail(result);
     }
 
+    /// <summary>Whether the node has started, and lacks the group that every node with shards has.</summary>
+    public async Task<bool> IsPlainAsync()
+    {
+        if (await AskAsync(GroupId.First) is not { Status.IsStarting: false })
+            return false;
+        var result = await ReadMapAsync(ShardMap.ControllerOf(GroupId.First));
+        return result.Outcome == RpcOutcome.Rejected;
+    }
+
     public void Dispose() => _channel.Dispose();
 
     private Task<RpcResult> ReadMapAsync(GroupId group) =>

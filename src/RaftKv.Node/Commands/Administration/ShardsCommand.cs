@@ -150,6 +150,21 @@ internal static class ShardsCommand
                 + $"{NewMemberCheck.Advice(failure.TlsFault)}.");
         if (status.Id.Value != node.Id)
             throw new KvRejectedException($"{status.Id.Name} is at {node.Address}, not node {node.Id}.");
+        if (clerk.Group == GroupId.First && await clerk.OnLoopAsync(StaysPlainAsync))
+        {
+            throw new KvRejectedException(
+                $"Node {node.Id} runs without shards, so nothing has moved. Start it with --join and --shards.");
+        }
+
+        // A node starts its shards just after its first group.
+        async Task<bool> StaysPlainAsync()
+        {
+            using var asked = new AskedNode(clerk, node.Address, cancellationToken);
+            if (!await asked.IsPlainAsync())
+                return false;
+            await clerk.PauseAsync(cancellationToken);
+            return await asked.IsPlainAsync();
+        }
     }
 
     /// <summary>Prints the nodes with their shards, and the shards that are not in their place.</summary>

@@ -188,7 +188,7 @@ internal static class SnapshotCommand
         if (options.Shards > 0 && options.Shards != shards)
             throw new UsageException(
                 $"The backup has {(shards > 0 ? $"{shards}" : "no")} shards, but Shards is {options.Shards}. "
-                + "Leave out Shards.");
+                + (shards > 0 ? "Leave out Shards." : "Leave out Shards, or first use `snapshot convert`."));
         if (shards > 0 && options.EtcdPort > 0)
             throw new UsageException("The backup has shards, and etcd's API needs one group. Leave out EtcdPort.");
         if (shards > 0 && founders.HasNotes)
