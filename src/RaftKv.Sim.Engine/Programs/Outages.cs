@@ -7,6 +7,8 @@ namespace RaftKv.Sim.Programs;
 /// <summary>Recognizes the exceptions with which client libraries say that a server is away.</summary>
 internal static class Outages
 {
+    private const string DuplicateDatabase = "42P04";
+
     /// <summary>Exceptions of packages that the simulator does not refer to. They need not have an inner one.</summary>
     private static readonly string[] _ofPackages =
     [
@@ -21,4 +23,9 @@ internal static class Outages
             or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError }
         || (Behaviours.Current.ExcusesOutages && _ofPackages.Contains(problem.GetType().FullName))
         || (problem.InnerException is { } cause && Explain(cause));
+
+    /// <summary>The same for an exception that ends a process.</summary>
+    /// <remarks>On PostgreSQL, EF Core takes a reset connection for a missing database, and creates it.</remarks>
+    public static bool ExplainEnd(Exception problem, bool hasMissedDatabase) =>
+        Explain(problem) || (hasMissedDatabase && problem is DbException { SqlState: DuplicateDatabase });
 }
