@@ -101,6 +101,20 @@ internal static class Correct
         return counts.Max() is >= 4 and <= 21;
     }
 
+    public static bool LoopThatWaitsForTasksTakesFewThreads()
+    {
+        var watch = Stopwatch.StartNew();
+        Parallel.For(0, 200, _ => Task.Delay(10).Wait());
+        return watch.ElapsedMilliseconds >= 80;
+    }
+
+    public static bool LoopGetsItsDegreeOfParallelism()
+    {
+        var watch = Stopwatch.StartNew();
+        Parallel.For(0, 32, new ParallelOptions { MaxDegreeOfParallelism = 32 }, _ => Thread.Sleep(400));
+        return watch.ElapsedMilliseconds < 1500;
+    }
+
     public static void BlockedLoopGrows()
     {
         using var barrier = new Barrier(12);

@@ -97,6 +97,8 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("ComputesUntilCancelled", 4)]
     [InlineData("LongLoopTakesFewThreads", 4)]
     [InlineData("BlockingLoopTakesFewThreads", 2)]
+    [InlineData("LoopThatWaitsForTasksTakesFewThreads", 1)]
+    [InlineData("LoopGetsItsDegreeOfParallelism", 1)]
     [InlineData("BlockedLoopGrows", 2)]
     [InlineData("BlockedLoopLeavesRoom", 2)]
     [InlineData("NewFilesHaveTheTimeOfTheirHost", 1)]
