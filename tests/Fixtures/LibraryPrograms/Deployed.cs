@@ -72,7 +72,7 @@ internal static class Deployed
         return 0;
     }
 
-    private static async Task<string?> GetAsync(string address)
+    public static async Task<string?> GetAsync(string address)
     {
         using var http = new HttpClient { Timeout = TimeSpan.FromMilliseconds(200) };
         try

@@ -18,6 +18,9 @@ switch (args)
     case ["meets", var copy]:
         await Deployed.MeetAsync(copy == "1" ? "web2" : "web1");
         break;
+    case ["gets", var url]:
+        await Deployed.GetAsync(url);
+        break;
     case ["notes"]:
         await Notes.ServeAsync();
         break;

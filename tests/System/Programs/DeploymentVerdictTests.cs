@@ -35,6 +35,36 @@ public sealed class DeploymentVerdictTests(SharedWorkers workers) : IClassFixtur
     }
 
     [PostgresFact]
+    public void An_early_caller_does_not_make_the_copies_race()
+    {
+        var caller = SimService.Of("caller", _program).WithArguments("visits 10 work");
+        var system = SystemOf(Plain.WithEnvironment("CreatesTable", "yes"));
+
+        Assert.Null(workers.Run(system with { Services = [caller.Options, .. system.Services] }, 1).Single().Violation);
+    }
+
+    [PostgresFact]
+    public void A_client_that_a_server_starts_early_is_not_too_short()
+    {
+        var caller = SimService.Of("caller", _program).WithArguments("gets http://client");
+        var idle = SimService.Of("idle", _program).WithCopies(3).WithArguments("migrates hangs");
+        var system = SystemOf(Plain);
+
+        var results = workers.Run(system with { Services = [caller.Options, idle.Options, .. system.Services] }, 1, 2);
+
+        Assert.All(results, result => Assert.Null(result.Violation));
+        Assert.Null(DeploymentCount.ProblemOf(DeploymentCount.Sum(results.SelectMany(result => result.Deployments))));
+    }
+
+    [PostgresFact]
+    public void A_standby_that_never_listens_passes_with_a_short_recovery()
+    {
+        var system = SystemOf(Plain.WithArguments("migrates hangs").WithPreviousArguments("notes"));
+
+        Assert.Null(workers.Run(system with { Recovery = TimeSpan.FromSeconds(10) }, 1).Single().Violation);
+    }
+
+    [PostgresFact]
     public void Copies_that_need_each_other_come_up() => Assert.Null(Run(Plain.WithArguments("meets {i}")).Violation);
 
     [PostgresFact]

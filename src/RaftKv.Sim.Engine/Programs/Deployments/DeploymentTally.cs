@@ -12,7 +12,7 @@ internal sealed class DeploymentTally(
 
     /// <summary>Finds out whether the client would see the end if no step had to wait.</summary>
     /// <param name="plan">The plan, whose times count from now.</param>
-    /// <param name="startTime">The time that the client has not spent on waiting for the first start.</param>
+    /// <param name="startTime">The part of the plan that would be over if all programs had started at once.</param>
     public void Expect(DeploymentPlan plan, TimeSpan startTime)
     {
         if (plan.Steps.Count(step => step.Build == BuildAge.New) == copies.Length)
@@ -25,7 +25,7 @@ internal sealed class DeploymentTally(
             var end = step.At + ProgramHost.RestartDelay - startTime;
             world.After(end > TimeSpan.Zero ? end : TimeSpan.Zero, () =>
             {
-                if (isClientWorking())
+                if (end <= TimeSpan.Zero || isClientWorking())
                     count();
             });
         }

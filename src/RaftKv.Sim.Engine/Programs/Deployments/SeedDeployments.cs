@@ -75,6 +75,9 @@ internal sealed class SeedDeployments(
             {
                 var host = deployment.Awaited;
                 var limit = _options.Recovery + Deployment.GracePeriod;
+                // A standby may never listen, and counts as started only after this wait.
+                if (deployment.IsReplacing)
+                    limit += Readiness.LongestWait;
                 var hasMovedOn = _world.RunUntil(() => deployment.Awaited != host || !MustGoOn(deployment), limit);
                 if (!hasMovedOn && host is not null && _world.Failure is null)
                     FailAt(host, limit);

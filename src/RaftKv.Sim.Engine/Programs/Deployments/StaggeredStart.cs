@@ -23,7 +23,7 @@ internal static class StaggeredStart
         Run(world, hosts, start, (_, _) => false);
 
     /// <summary>Starts the servers, and the client when they are up.</summary>
-    /// <returns>About the longest time that a server has needed.</returns>
+    /// <returns>About the longest time that a server has needed, plus the time that the client has run.</returns>
     public static TimeSpan OfPrograms(SimWorld world, IEnumerable<ProgramHost> hosts)
     {
         var turns = Run(world, hosts, host => host.Node.StartIfDown(), IsUp);
@@ -31,7 +31,9 @@ internal static class StaggeredStart
             from pair in turns.Zip(turns.Skip(1))
             where pair.First.Host.Processes.Exists(Readiness.HasSignalledStart)
             select pair.Second.At - pair.First.At;
-        return lengths.Append(_shortestTurn).Max();
+        // A server that calls a mocked API starts the client early.
+        var headStart = turns.Find(turn => turn.Host.IsClient) is { } client ? world.Now - client.At : TimeSpan.Zero;
+        return lengths.Append(_shortestTurn).Max() + headStart;
     }
 
     private static bool IsUp(ProgramProcess process, TimeSpan age) => Readiness.HasSignalledStart(process)
@@ -40,6 +42,9 @@ internal static class StaggeredStart
 
     private static bool RefersToHost(ProgramCode code) => code.Main.GetReferencedAssemblies()
         .Any(assembly => assembly.Name is "Microsoft.AspNetCore" or "Microsoft.Extensions.Hosting");
+
+    private static bool AreCopies(ProgramHost one, ProgramHost other) => one.Options.Servers
+        .Any(service => service.Hosts.Contains(one.Node.Name) && service.Hosts.Contains(other.Node.Name));
 
     private static List<Turn> Run(
         SimWorld world, IEnumerable<ProgramHost> hosts, Action<ProgramHost> start,
@@ -63,8 +68,12 @@ internal static class StaggeredStart
 
         return started;
 
-        bool IsCalled(ProgramHost host) =>
-            started.Exists(each => each.Host.Running?.Sockets.CalledHosts.Contains(host.Node.Index) == true);
+        // A caller that one copy refuses tries the next. That must not start both at once.
+        bool IsCalled(ProgramHost host) => started.Exists(caller =>
+            caller.Host.Running?.Sockets.CalledHosts.Contains(host.Node.Index) == true
+            && (AreCopies(caller.Host, host) || !started.Exists(turn => AreCopies(turn.Host, host) && IsEarly(turn))));
+
+        bool IsEarly(Turn turn) => !IsOver(turn) && turn.Host.Running is { Sockets.HasListened: false };
 
         bool IsOver(Turn turn)
         {
