@@ -50,7 +50,7 @@ internal static class SettingRanges
 
     private static bool MustBePositive(object record, string name) => record switch
     {
-        Sizes => name != nameof(Sizes.ChunksOfSmallState),
+        Sizes => name is not (nameof(Sizes.ChunksOfSmallState) or nameof(Sizes.SpilledStates)),
         BottleneckSettings { Place: var place } => name is "Step" or "Writers" or "Connections" or "Deadline"
             || (place == BottleneckPlace.Disks && name == nameof(BottleneckSettings.SlowFlush)),
         WorkloadSettings { Clerks: 0 } => name == nameof(WorkloadSettings.AttemptTimeout),
