@@ -1,7 +1,7 @@
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// What the simulator does differently for a schedule of an earlier release. New seeds have the defaults, and
+/// The simulator's behaviours that differ for a schedule of an earlier release. New seeds have the defaults, and
 /// <see cref="Compatibility.FormerRules"/> has the other values.
 /// </summary>
 /// <remarks>

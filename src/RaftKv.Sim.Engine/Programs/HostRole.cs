@@ -1,6 +1,6 @@
 namespace RaftKv.Sim.Programs;
 
-/// <summary>What a <see cref="ProgramHost"/> does in its system, and so what the end of its program means.</summary>
+/// <summary>The role of a <see cref="ProgramHost"/>, which decides how the end of its program is judged.</summary>
 /// <param name="Kind">The kind of its program.</param>
 /// <param name="Ended">Gets the exit code when the program has ended by itself, and does not start again.</param>
 internal sealed record HostRole(HostKind Kind, Action<ProgramHost, int> Ended)

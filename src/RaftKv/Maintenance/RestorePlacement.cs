@@ -9,7 +9,7 @@ namespace RaftKv.Maintenance;
 /// </summary>
 internal sealed class RestorePlacement
 {
-    /// <summary>What a copy weighs beyond its data. So the shards of a nearly empty store are spread, too.</summary>
+    /// <summary>Each copy has this extra weight, so that the shards of a nearly empty store are spread, too.</summary>
     private const long BytesPerCopy = 1 << 20;
 
     private readonly Configuration _founders;

@@ -12,7 +12,7 @@ using static RaftKv.Scenarios.Operations.OperatorLab;
 
 namespace RaftKv.Scenarios.Operations;
 
-/// <summary>What the status and the metrics say about a store with shards.</summary>
+/// <summary>The status and the metrics of a store with shards.</summary>
 public sealed class ShardViewScenarios
 {
     private const int Shards = 4;

@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>What the manual promises about the first map of a restored store.</summary>
+/// <summary>Checks the first map of a restored store against the manual.</summary>
 internal static class PromisedPlacement
 {
     /// <summary>Up to this size of a backup, the number of shards decides how full a node is.</summary>
