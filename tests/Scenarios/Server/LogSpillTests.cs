@@ -75,6 +75,29 @@ public sealed class LogSpillTests
         Assert.True(lab.HasLogged("the disk has no room for them"));
     });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_spill_gives_its_room_to_a_snapshot_of_another_group(bool isReceived) => Run(async lab =>
+    {
+        using var hold = await lab.BeginRestoreAsync();
+        await lab.WriteAsync(Keys / 2);
+        var other = await lab.StartOtherGroupAsync();
+        other.Snapshots.TakeNow();
+        await lab.Rig.SleepAsync(_timeout);
+        Assert.NotEmpty(await lab.ListSpillAsync());
+
+        lab.FreeBytes = 0;
+        if (isReceived)
+            other.Receive(FirstChunkFor(other.Raft));
+        else
+            other.Snapshots.TakeNow();
+        await lab.Rig.SleepAsync(_timeout);
+
+        Assert.Empty(await lab.ListSpillAsync());
+        Assert.False(other.IsStopped);
+    });
+
     [Fact]
     public void The_leader_names_a_follower_while_it_needs_snapshot_after_snapshot() => Run(async lab =>
     {
@@ -108,6 +131,13 @@ public sealed class LogSpillTests
             Replica = options.Replica with { Raft = options.Replica.Raft with { SnapshotBytesPerSecond = 50_000 } },
             Storage = options.Storage with { SnapshotChunkBytes = 64 << 10 },
         });
+
+    private static Message FirstChunkFor(Raft follower)
+    {
+        var term = follower.Term.Next;
+        var chunk = new InstallSnapshot(new SnapshotId(new LogIndex(100), term), 0, 1000, new byte[10]);
+        return new Message(new NodeId(2), follower.Id, term, Message.NoNumber, chunk);
+    }
 
     private static void Run(Func<LateFollower, Task> test, Func<KvServerOptions, KvServerOptions>? configure = null) =>
         Rig.Run(async rig =>
@@ -154,6 +184,18 @@ public sealed class LogSpillTests
             await StopFollowerAsync();
             _clerk = _cluster.NewClerk();
             await WriteAsync(Keys);
+        }
+
+        /// <summary>Starts a group whose only member is the leader's node.</summary>
+        public async Task<Replica<KvResult>> StartOtherGroupAsync()
+        {
+            var members = _cluster.Leader.Replica.Raft.Configuration;
+            var self = members.Find(Leader.Raft.Id)!.Value;
+            var options = LabCluster.OptionsOf(self, new Configuration([self], members.HighestId, members.Founding));
+            var replica = await _cluster.Leader.Node.StartGroupAsync(
+                new GroupId(1), options.Replica, new KvStateMachine(new KvOptions()));
+            await Rig.UntilAsync(() => replica.Applied > new LogIndex(1), 5 * _timeout);
+            return replica;
         }
 
         public Task StopFollowerAsync() => _cluster.StopAsync(_id.Value);

@@ -35,6 +35,9 @@ internal interface IReplica : IDisposable
     /// <summary>Lets callers wait while the replica hears no leader.</summary>
     LeaderSilence Silence { get; }
 
+    /// <summary>The entries that the replica keeps on the disk for followers.</summary>
+    LogSpill Spill { get; }
+
     /// <inheritdoc cref="CommitStall.Describe"/>
     string? DescribeStall(GroupId group);
 

@@ -9,7 +9,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class LogSpill(
     IReplicaLoop replica, Raft raft, SpillStore store, ReplicaOptions options, ReplicaNotices notices,
-    Func<DiskRoom> newRoom)
+    Func<DiskRoom> newRoom, Func<IEnumerable<LogSpill>> spillsOfNode)
 {
     /// <summary>The limit is divided into so many files, because only a whole file gives its room back.</summary>
     private const int Files = 16;
@@ -27,6 +27,8 @@ internal sealed class LogSpill(
 
     /// <summary>The length of the files.</summary>
     public long Bytes => store.Bytes;
+
+    private bool IsBusy => _isWriting || !_deleting.IsCompleted;
 
     private Sizes Sizes => options.Raft.Sizes;
 
@@ -60,15 +62,16 @@ internal sealed class LogSpill(
         }
     }
 
-    /// <summary>Deletes the files if a full snapshot may need their room.</summary>
-    public async Task MakeRoomAsync(long stateBytes)
+    /// <summary>Deletes the spills of all the node's groups, largest first, until a snapshot surely fits.</summary>
+    public async Task MakeRoomAsync(long snapshotBytes)
     {
-        if (_range is null || await newRoom().IsAmpleAsync(stateBytes))
-            return;
-        notices.DropsSpill(NoRoom);
-        Publish(null);
-        await _deleting;
-        await DropThroughAsync(_everything);
+        var spills = spillsOfNode().Where(spill => spill.Bytes > 0).OrderByDescending(spill => spill.Bytes).ToArray();
+        foreach (var spill in spills)
+        {
+            if (await newRoom().IsAmpleAsync(snapshotBytes))
+                return;
+            await spill.GiveWayAsync();
+        }
     }
 
     /// <summary>Starts the reads that the core has asked for.</summary>
@@ -81,11 +84,28 @@ internal sealed class LogSpill(
     /// <summary>Deletes the files that no follower needs any more.</summary>
     public void TurnEnded()
     {
-        if (_range is null || _isWriting || !_deleting.IsCompleted)
+        if (_range is null || IsBusy)
             return;
         var unneeded = raft.OldestAwaited(_range.BaseIndex) ?? _everything;
         if (store.HasFileThrough(unneeded))
             StartDeleting(unneeded);
+    }
+
+    /// <summary>The caller may be another replica, so a failure goes to this one, and is not thrown.</summary>
+    private async Task GiveWayAsync()
+    {
+        await WhenIdleAsync();
+        if (_range is null || replica.IsStopped)
+            return;
+        notices.DropsSpill(NoRoom);
+        StartDeleting(_everything);
+        await WhenIdleAsync();
+    }
+
+    private async Task WhenIdleAsync()
+    {
+        while (IsBusy && !replica.IsStopped)
+            await replica.NextTurn.WaitAsync();
     }
 
     private void StartDeleting(LogIndex through) =>

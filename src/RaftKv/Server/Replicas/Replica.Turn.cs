@@ -14,6 +14,8 @@ public sealed partial class Replica<TResult>
 
     StateTracker IReplicaLoop.State => State;
 
+    LogSpill IReplica.Spill => Spill;
+
     IReplicaOwner IReplicaLoop.Owner => Owner;
 
     BackgroundWork IReplicaLoop.Background => Background;

@@ -12,6 +12,9 @@ internal sealed record ReplicaPeers(SendToPeer Send)
     /// <summary>Whether the node goes on when it leaves this group, as it does with shards.</summary>
     public bool NodesReturn { get; init; }
 
+    /// <summary>Lists the spills of the node's groups, which share its disk.</summary>
+    public Func<IEnumerable<LogSpill>> SpillsOfNode { get; init; } = static () => [];
+
     /// <summary>Says why no message reaches a peer; <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; init; } = static _ => null;
 

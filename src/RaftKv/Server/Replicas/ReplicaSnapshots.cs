@@ -336,8 +336,8 @@ internal sealed class ReplicaSnapshots<TResult>(
                 baseOfChanges = SnapshotId.None;
             var state = optional ?? (isChanges ? machine.CutChanges() : machine.Cut());
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
-            if (!isChanges && room is null)
-                await MakeRoomAsync();
+            if (room is null)
+                await (isChanges ? spill.MakeRoomAsync(machine.StateBytes) : MakeRoomAsync());
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;
             _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);

@@ -7,7 +7,7 @@ namespace RaftKv.Server;
 /// <summary>Reads the chunks of snapshots for followers, and stores those of the leader in order.</summary>
 internal sealed class SnapshotTransfers(
     IReplicaLoop replica, Raft raft, Persister persister, ReplicaOptions options, ReplicaPeers peers,
-    ReplicaNotices notices, Func<DiskRoom> newRoom)
+    ReplicaNotices notices, LogSpill spill, Func<DiskRoom> newRoom)
 {
     /// <summary>The part of the log's memory that a window may use, because its chunks replace entries.</summary>
     private const int PartOfLog = 8;
@@ -64,6 +64,10 @@ internal sealed class SnapshotTransfers(
             while (_received.TryPeek(out var message))
             {
                 var chunk = message.InstallSnapshot;
+                if (raft.Configuration.IsVoter(raft.Id))
+                    await spill.MakeRoomAsync(chunk.TotalBytes - chunk.Offset);
+                if (replica.IsStopped || replica.State.IsRestoring)
+                    return;
                 // A shard that moves here must not stop the node's other shards.
                 var room = raft.Configuration.IsVoter(raft.Id) ? null : newRoom();
                 var (nextOffset, complete) = await persister.StoreChunkAsync(
