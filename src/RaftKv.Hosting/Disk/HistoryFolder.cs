@@ -17,11 +17,12 @@ internal sealed class HistoryFolder(string dataDirectory) : IHistoryFolder
 
     /// <summary>Opens a data directory and its history for reading. It takes no lock.</summary>
     /// <exception cref="IOException">A file cannot be read, or the directory has no log.</exception>
-    public static Task<StoredFiles> OpenFilesAsync(string dataDirectory)
+    public static Task<StoredFiles> OpenFilesAsync(string dataDirectory, CancellationToken cancellationToken = default)
     {
         var folder = PathIn(dataDirectory);
-        var history = Directory.Exists(folder) ? new PlainFiles(folder, isReadOnly: true) : null;
-        return StoredFiles.OpenAsync(PlainFiles.OfNode(dataDirectory, isReadOnly: true), history);
+        var data = new CancellableDisk(PlainFiles.OfNode(dataDirectory, isReadOnly: true), cancellationToken);
+        var history = new CancellableDisk(new PlainFiles(folder, isReadOnly: true), cancellationToken);
+        return StoredFiles.OpenAsync(data, Directory.Exists(folder) ? history : null);
     }
 
     public async Task<IReadOnlyList<(string Name, long Bytes)>> ListAsync()

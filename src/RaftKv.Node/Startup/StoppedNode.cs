@@ -14,16 +14,19 @@ internal sealed class StoppedNode : IDisposable
 {
     private readonly NodeOptions _options;
     private readonly LocalMachine _machine;
+    private readonly CancellationToken _cancellationToken;
     private readonly List<(string Path, LocalMachine Lock)> _survivors = [];
     private readonly List<DirectoryInfo> _copies = [];
 
     /// <summary>Locks the node's directory.</summary>
     /// <param name="options">The node's options.</param>
     /// <param name="log">The new place of a separate log; <see langword="null"/>: the recorded one.</param>
+    /// <param name="cancellationToken">Ends a recovery that has not begun to replace the data.</param>
     /// <exception cref="UsageException">The directory does not exist or is empty.</exception>
     /// <exception cref="IOException">The node is running, or its directory cannot be used.</exception>
-    public StoppedNode(NodeOptions options, string? log = null)
+    public StoppedNode(NodeOptions options, string? log, CancellationToken cancellationToken)
     {
+        _cancellationToken = cancellationToken;
         RequireData(nameof(NodeOptions.DataDirectory), options.DataDirectory);
         if (!string.IsNullOrEmpty(log))
             DataPaths.Assign(options.DataDirectory, log);
@@ -50,14 +53,14 @@ internal sealed class StoppedNode : IDisposable
         {
             var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
             var own = hasConsent ? platform.Disk : await CopyIfOldAsync(_options.DataDirectory, platform.Disk);
-            using var recovery = await StoreRecovery.OpenAsync(options, _options.Shards, own);
+            using var recovery = await StoreRecovery.OpenAsync(options, _options.Shards, Cancellable(own));
             foreach (var (path, _) in _survivors)
             {
                 try
                 {
                     // The survivor's own disk belongs to another loop.
-                    await recovery.AddSurvivorAsync(
-                        await CopyIfOldAsync(path, PlainFiles.OfNode(path, isReadOnly: false)));
+                    var disk = await CopyIfOldAsync(path, PlainFiles.OfNode(path, isReadOnly: false));
+                    await recovery.AddSurvivorAsync(Cancellable(disk));
                 }
                 catch (IOException failure)
                 {
@@ -66,9 +69,11 @@ internal sealed class StoppedNode : IDisposable
             }
 
             await review(recovery);
-            if (hasConsent)
-                await recovery.CompleteAsync(platform.Entropy, revisionBump);
-            return hasConsent;
+            if (!hasConsent)
+                return false;
+            _cancellationToken.ThrowIfCancellationRequested();
+            await recovery.CompleteAsync(platform.Entropy, revisionBump);
+            return true;
         });
 
     /// <summary>Like <see cref="RecoverAsync"/>, after that has found the data damaged.</summary>
@@ -77,7 +82,8 @@ internal sealed class StoppedNode : IDisposable
         _machine.RunAsync(async platform =>
         {
             var options = _options.ToServerOptions(createScratchFile: _machine.CreateScratchFile);
-            if (_survivors.Count > 0 || await StoreSalvage.OpenAsync(options, platform.Disk) is not { } salvage)
+            var disk = Cancellable(platform.Disk);
+            if (_survivors.Count > 0 || await StoreSalvage.OpenAsync(options, disk) is not { } salvage)
                 return false;
             await review(salvage);
             if (hasConsent)
@@ -91,6 +97,8 @@ internal sealed class StoppedNode : IDisposable
         _survivors.ForEach(survivor => survivor.Lock.Dispose());
         _copies.ForEach(copy => copy.Delete(recursive: true));
     }
+
+    private CancellableDisk Cancellable(IDisk disk) => new(disk, _cancellationToken);
 
     /// <summary>Reading data of the first release converts it, and that release cannot read the result.</summary>
     /// <returns>A private, temporary copy of such data; otherwise the disk itself.</returns>

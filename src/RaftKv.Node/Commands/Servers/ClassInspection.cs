@@ -23,7 +23,7 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
     /// <summary>Prints the newest snapshot. Only the class's code could apply the commands after it.</summary>
     public async Task PrintStateAsync(string directory)
     {
-        using var files = await HistoryFolder.OpenFilesAsync(directory);
+        using var files = await HistoryFolder.OpenFilesAsync(directory, cancellationToken);
         if (files.Newest == LogIndex.Zero)
             throw new UsageException($"{directory} has no snapshot yet. Inspect a backup from `snapshot save`.");
         var hosted = (await files.RestoreAsync(files.Newest, hosted: null)).State.Class;
@@ -35,7 +35,10 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
 
     public async Task PrintCommandsAsync(string directory, long first, bool asJson)
     {
-        using var files = await HistoryFolder.OpenFilesAsync(directory);
+        using var files = await HistoryFolder.OpenFilesAsync(directory, cancellationToken);
+        // A replay keeps all values in memory, and the directory may be that of a store beyond the memory.
+        if (!await MayHaveClassAsync(files))
+            throw NoClassIn(directory);
         var log = new ClassLog(files, new OpaqueClass(), Warn);
         var calls = new StoredCalls(HostedVersion.None);
         var isFirst = true;
@@ -56,10 +59,38 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
         }
 
         if (!log.State.IsUsed)
-            throw new UsageException($"{directory} has no replicated class.");
+            throw NoClassIn(directory);
         if (!hasPrinted && first > log.State.Commands)
             throw new UsageException($"There is no command {first}. {directory} ends at command {log.State.Commands}.");
     }
+
+    /// <summary>Damage can hide a class. The replay then reports the damage.</summary>
+    private static async Task<bool> MayHaveClassAsync(StoredFiles files)
+    {
+        var isDamaged = false;
+        try
+        {
+            await foreach (var run in new StoredEntries(files, _ => isDamaged = true).ReadAsync())
+            {
+                if (isDamaged || run.Entries.Any(IsOfClass))
+                    return true;
+            }
+
+            if (isDamaged || files.Newest == LogIndex.Zero)
+                return true;
+            var store = await files.RestoreAsync(files.Newest, hosted: null);
+            return store.State.Class.IsUsed;
+        }
+        catch (Exception failure) when (failure is IOException or InvalidDataException)
+        {
+            return true;
+        }
+    }
+
+    private static bool IsOfClass(LogEntry entry) =>
+        entry.Kind == EntryKind.Command && KvCommandCodec.Decode(entry.Data).Request.IsOfClass;
+
+    private static UsageException NoClassIn(string source) => new($"{source} has no replicated class.");
 
     private static string LineOf(ClassStep step, StoredCalls calls)
     {
@@ -74,7 +105,7 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
     private async Task PrintAsync(ClassState hosted, LogIndex index, string source)
     {
         if (!hosted.IsUsed || await hosted.SaveAsync() is not { } image)
-            throw new UsageException($"{source} has no replicated class.");
+            throw NoClassIn(source);
         ClassJson.WriteState(output, hosted, index, image.Join());
     }
 }

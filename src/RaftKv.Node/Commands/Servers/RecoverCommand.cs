@@ -56,13 +56,13 @@ internal static class RecoverCommand
             "recover", "Make a new cluster from one node's data after a majority is lost for good.");
         var flags = new NodeFlags();
         flags.AddTo(command, consent, from, withoutShards, toBackup, log, bump);
-        command.SetAction(async (parsed, _) =>
+        command.SetAction(async (parsed, cancellationToken) =>
         {
             var (options, output) = (flags.Load(parsed), parsed.InvocationConfiguration.Output);
             var backup = parsed.GetValue(toBackup) is { } path ? new NewBackupFile(path) : null;
             if (backup is not null && parsed.GetResult(bump) is { Implicit: false })
                 throw new UsageException("A backup keeps its revision. Give --bump-revision to `snapshot restore`.");
-            using var node = new StoppedNode(options, parsed.GetValue(log));
+            using var node = new StoppedNode(options, parsed.GetValue(log), cancellationToken);
             foreach (var directory in parsed.GetValue(from) ?? [])
                 node.AddSurvivor(directory);
             var (advice, agrees) = ("", parsed.GetValue(consent) && backup is null);

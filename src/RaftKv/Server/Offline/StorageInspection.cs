@@ -40,7 +40,8 @@ public static class StorageInspection
     {
         using var file = await disk.OpenAsync(name);
         var bytes = new byte[file.Length];
-        return bytes[..await file.ReadAsync(0, bytes)];
+        var read = await file.ReadAsync(0, bytes);
+        return read == bytes.Length ? bytes : bytes[..read];
     }
 
     private static async Task<string> DescribeSnapshotAsync(IDisk disk, string name, GroupId group, SnapshotId id)
