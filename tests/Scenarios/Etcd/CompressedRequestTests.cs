@@ -147,7 +147,7 @@ public sealed class CompressedRequestTests
 
     private static HttpCall NewCall(byte[] body, MemoryAccount? account, string encoding = "gzip")
     {
-        var call = EncodingMemoryTests.NewCall(isJson: false, body, Stream.Null, encoding);
+        var call = HttpCalls.NewCall(isJson: false, body, Stream.Null, encoding);
         call.Memory = account is null ? null : new MemoryHold(account, MemoryUse.Requests);
         return call;
     }

@@ -1,10 +1,6 @@
-using System.IO.Pipelines;
 using System.Text;
 using Google.Protobuf;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using RaftKv.Etcd.Calls;
-using RaftKv.Etcd.Connections;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Scheduling;
 using Xunit;
@@ -57,7 +53,7 @@ public sealed class EncodingMemoryTests
         ResponseOp[] parts = [new() { ResponsePut = new() }, new() { ResponseRange = range }];
         var response = new TxnResponse { Succeeded = true, Responses = { parts } };
         using var sent = new SentBytes();
-        using var call = NewCall(isJson, [], sent);
+        using var call = HttpCalls.NewCall(isJson, [], sent);
 
         await call.WriteAsync(response, default);
         await call.FlushAsync(default);
@@ -93,44 +89,11 @@ public sealed class EncodingMemoryTests
         var body = isJson
             ? Encoding.UTF8.GetBytes(JsonText.Format(request))
             : [0, .. Enumerable.Reverse(BitConverter.GetBytes(request.CalculateSize())), .. request.ToByteArray()];
-        using var call = NewCall(isJson, body, Stream.Null);
+        using var call = HttpCalls.NewCall(isJson, body, Stream.Null);
         call.Memory = new MemoryHold(account, MemoryUse.Requests);
         var before = GC.GetAllocatedBytesForCurrentThread();
         await call.ReadAsync(TxnRequest.Parser, further: null, default);
         return (call.Memory.Bytes, GC.GetAllocatedBytesForCurrentThread() - before);
-    }
-
-    internal static HttpCall NewCall(bool isJson, byte[] body, Stream sent, string? encoding = null) => NewCall(
-        isJson, PipeReader.Create(new System.Buffers.ReadOnlySequence<byte>(body)), sent, connection: null, encoding,
-        aborted: default);
-
-    internal static HttpCall NewCall(bool isJson, PipeReader body, Stream sent, CancellationToken aborted) =>
-        NewCall(isJson, body, sent, connection: null, aborted);
-
-    internal static HttpCall NewCall(
-        bool isJson, PipeReader body, Stream sent, PortConnection? connection, CancellationToken aborted) =>
-        NewCall(isJson, body, sent, connection, encoding: null, aborted);
-
-    private static HttpCall NewCall(
-        bool isJson, PipeReader body, Stream sent, PortConnection? connection, string? encoding,
-        CancellationToken aborted)
-    {
-        const int MaxBytes = 3 << 19;
-        var features = new DefaultHttpContext().Features;
-        var exchange = new Exchange(body);
-        features.Set(connection);
-        features.Set<IRequestBodyPipeFeature>(exchange);
-        features.Set<IHttpResponseTrailersFeature>(exchange);
-        features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(sent));
-        var headers = new HeaderDictionary { ["grpc-encoding"] = encoding };
-        return isJson
-            ? new JsonCall(features, isStream: false, aborted) { MaxRequestBytes = MaxBytes }
-            : new GrpcCall(features, headers, aborted) { MaxRequestBytes = MaxBytes };
-    }
-
-    private sealed record Exchange(PipeReader Reader) : IRequestBodyPipeFeature, IHttpResponseTrailersFeature
-    {
-        public IHeaderDictionary Trailers { get; set; } = new HeaderDictionary();
     }
 
     private sealed class SentBytes : MemoryStream

@@ -21,7 +21,7 @@ public sealed class LongEncodingTests
         var inner = new TxnResponse { Responses = { new ResponseOp { ResponseRange = new() { Kvs = { keys } } } } };
         var pool = new Crossing(run => ThreadPool.QueueUserWorkItem(_ => run()));
         using var sent = new FirstFlush();
-        using var http = EncodingMemoryTests.NewCall(isJson: false, [], sent);
+        using var http = HttpCalls.NewCall(isJson: false, [], sent);
         var call = new HandedCall(http, pool, pool);
 
         if (kind == "list")

@@ -50,7 +50,7 @@ public sealed class ManyStreamsTests
         var method = lab.Etcd.Find("/etcdserverpb.Watch/Watch")!;
         var bodies = Many(() => new Pipe());
         var ends = bodies
-            .Select(body => EncodingMemoryTests.NewCall(isJson: false, body.Reader, Stream.Null, aborted.Token))
+            .Select(body => HttpCalls.NewCall(isJson: false, body.Reader, Stream.Null, aborted.Token))
             .Select(http => new HandedCall(http, crossing, crossing).RunAsync(method, lab.Etcd))
             .ToList();
         var turns = await HoldTurnsAsync(lab.Rig, lab.Server);
@@ -70,7 +70,7 @@ public sealed class ManyStreamsTests
     {
         var crossing = new Crossing(lab.Rig.Host.Post);
         var idle = new PipeOptions(readerScheduler: PipeScheduler.Inline, useSynchronizationContext: false);
-        var calls = Many(() => EncodingMemoryTests.NewCall(isJson: false, new Pipe(idle).Reader, Stream.Null, default));
+        var calls = Many(() => HttpCalls.NewCall(isJson: false, new Pipe(idle).Reader, Stream.Null, default));
         var ends = calls.ConvertAll(
             http => new HandedCall(http, crossing, crossing).RunAsync(lab.Etcd.Find(path)!, lab.Etcd));
         await lab.Rig.SleepAsync(Rig.Moment);

@@ -194,7 +194,7 @@ public sealed class UploadTests
 
         private async Task<int> ReadAsync(MemoryAccount memory, bool isJson)
         {
-            using var call = EncodingMemoryTests.NewCall(isJson, _body.Reader, Stream.Null, Connection, default);
+            using var call = HttpCalls.NewCall(isJson, _body.Reader, Stream.Null, Connection, default);
             call.Memory = new MemoryHold(memory, MemoryUse.Requests);
             call.IsGuaranteed = true;
             var put = await call.ReadAsync(PutRequest.Parser, further: null, default);

@@ -17,7 +17,7 @@ namespace RaftKv.Scenarios.KeyValue;
 
 /// <summary>
 /// Compares the account of memory with the live heap. No other test may allocate meanwhile.
-/// <see cref="EncodingMemoryTests"/> has what a call allocates in gRPC and JSON.
+/// <c>EncodingMemoryTests</c> has what a call allocates in gRPC and JSON.
 /// </summary>
 [CollectionDefinition(nameof(HeapAccountTests), DisableParallelization = true)]
 [Collection(nameof(HeapAccountTests))]
@@ -139,7 +139,7 @@ public sealed class HeapAccountTests
         var pair = new RaftKv.Etcd.Protocol.KeyValue { Key = Bytes(new('k', 100)), Value = value };
         var response = new RangeResponse { Kvs = { Enumerable.Repeat(pair, 4_000_000 / pair.CalculateSize()) } };
         var unread = new Pipe();
-        using var call = EncodingMemoryTests.NewCall(isJson, [], unread.Writer.AsStream());
+        using var call = HttpCalls.NewCall(isJson, [], unread.Writer.AsStream());
         var before = Measure(new MemoryAccount());
 
         var sending = call.WriteAsync(response, default).AsTask();

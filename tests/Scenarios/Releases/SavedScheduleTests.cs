@@ -1,9 +1,9 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
+using static RaftKv.Scenarios.Releases.ReleasedSchedules;
 
 namespace RaftKv.Scenarios.Releases;
 
@@ -70,9 +70,6 @@ public sealed class SavedScheduleTests
         Assert.NotEqual(0, result.Operations);
         Assert.Contains("leaks", result.Checks, StringComparison.Ordinal);
     }
-
-    internal static string PathOf(string file, string release = "fdd79b6") =>
-        Path.Combine(Repository.Root, "tests/Scenarios/Releases/Simulator", release, file);
 
     /// <summary>Later releases may add members.</summary>
     private static void AssertKept(JsonNode? saved, JsonNode? now)

@@ -1,10 +1,9 @@
-using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
+using static RaftKv.Scenarios.Releases.ReleasedSimulator;
 
 namespace RaftKv.Scenarios.Releases;
 
@@ -49,12 +48,4 @@ public sealed class SimulatorReleaseTests
         Assert.Equal(
             "nothing is stored: 5 bytes (at 49165.5879741 s on server) b4e6af4395d13f506503e59698ddcfea",
             CallOldTest("World"));
-
-    internal static string PathOf(string file) =>
-        Path.Combine(Repository.Root, "tests/Scenarios/Releases/Simulator/779ffae", file);
-
-    /// <summary>Calls a method of OldTests.dll. It asks for RaftKv and RaftKv.Sim, and gets those of today.</summary>
-    internal static object? CallOldTest(string method, params object[] arguments) =>
-        Assembly.LoadFrom(PathOf("OldTests.dll")).GetType("OldTests")!.GetMethod(method)!
-            .Invoke(null, BindingFlags.DoNotWrapExceptions, null, arguments, null);
 }

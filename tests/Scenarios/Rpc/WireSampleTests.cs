@@ -44,26 +44,6 @@ public sealed class WireSampleTests
         }
     }
 
-    /// <summary>A message of each kind.</summary>
-    internal static IEnumerable<Message> Messages()
-    {
-        var (from, to, term) = (new NodeId(1), new NodeId(2), new Term(3));
-        var entry = new LogEntry(new(6), term, EntryKind.Command, "data"u8.ToArray());
-        var snapshot = new SnapshotId(new(5), new(2));
-        yield return new(from, to, term, 4, new RequestVote(new(5), new(2), true));
-        yield return new(from, to, term, 4, new VoteReply(true));
-        yield return new(from, to, term, 4, new AppendEntries(new(5), new(2), new(5), new[] { entry }, 8));
-        yield return new(from, to, term, 4, new AppendReply(false, new(5), new(2), 8, true) { Promise = new(9) });
-        yield return new(from, to, term, 4, new InstallSnapshot(
-            snapshot, 10, 20, "piece"u8.ToArray(), Configuration.Of(from)));
-        yield return new(from, to, term, 4, new SnapshotReply(snapshot, 15, false));
-        yield return new(from, to, term, 4, new PreVote(new(5), new(2)));
-        yield return new(from, to, term, 4, new PreVoteReply(true));
-        yield return new(from, to, term, 4, new ReadIndex(true));
-        yield return new(from, to, term, 4, new ReadIndexReply(new(5)));
-        yield return new(from, to, term, 4, default(TimeoutNow));
-    }
-
     private static string FileOf(int version) => Path.Combine(_samples, $"version-{version}.txt");
 
     private static bool Decodes(in Frame frame, out string? error) => (frame.Kind, frame.Route.Service.Value) switch
@@ -85,7 +65,7 @@ public sealed class WireSampleTests
         Add("hello", new Hello(new(1, 1), "cluster", new(1), new(2), "one:7001", 5).Write(frames));
         Add("welcome", Hello.WriteWelcome(frames, 1));
         Add("refusal", Hello.WriteRefusal(frames, "no"));
-        foreach (var message in Messages())
+        foreach (var message in SampleMessages.All())
             Add($"{message.Kind}", MessageCodec.Write(frames, message, group));
         foreach (var request in Requests())
         {

@@ -34,7 +34,7 @@ public sealed class TimelineTests
     [Fact]
     public void Each_kind_of_message_has_its_colour()
     {
-        Assert.All(WireSampleTests.Messages(), message => Assert.Equal(
+        Assert.All(SampleMessages.All(), message => Assert.Equal(
             message.Kind switch
             {
                 MessageKind.RequestVote or MessageKind.VoteReply or MessageKind.PreVote or MessageKind.PreVoteReply

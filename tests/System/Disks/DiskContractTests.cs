@@ -17,7 +17,7 @@ public sealed class DiskContractTests : IDisposable
         foreach (var clause in DiskContract.Clauses)
         {
             using var world = new RealDiskWorld(Path.Combine(folder, clause.Method.Name));
-            await SimulatedDiskContractTests.KeepsAsync(world, clause);
+            await DiskContract.KeepsAsync(world, clause);
         }
     }
 }

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Programs;
 
-/// <summary>Compiled programs in the samples of <see cref="SimulatorReleaseTests"/>.</summary>
+/// <summary>Compiled programs in the samples of <see cref="ReleasedSimulator"/>.</summary>
 public sealed class ProgramReleaseTests
 {
     private static readonly string _program = Path.Combine(AppContext.BaseDirectory, "Programs.dll");
@@ -15,7 +15,7 @@ public sealed class ProgramReleaseTests
     [ProgramFact]
     public void A_saved_schedule_of_a_program_replays()
     {
-        var file = ScheduleFile.Read(SimulatorReleaseTests.PathOf("program.json"), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(ReleasedSimulator.PathOf("program.json"), ClusterScenario.Instance);
         // The file names the Release build.
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
 
@@ -31,7 +31,7 @@ public sealed class ProgramReleaseTests
     [ProgramFact]
     public void A_saved_schedule_of_a_system_replays()
     {
-        var file = ScheduleFile.Read(SavedScheduleTests.PathOf("system.json"), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(ReleasedSchedules.PathOf("system.json"), ClusterScenario.Instance);
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
 
         var result = (file.Schedule with { Scenario = scenario }).Run();
@@ -48,7 +48,7 @@ public sealed class ProgramReleaseTests
     [InlineData("dd800ef", "guarded.json", "has ended with exit code 1")]
     public void A_schedule_of_a_release_keeps_its_rules(string release, string name, string violation)
     {
-        var file = ScheduleFile.Read(SavedScheduleTests.PathOf(name, release), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(ReleasedSchedules.PathOf(name, release), ClusterScenario.Instance);
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
 
         var result = (file.Schedule with { Scenario = scenario }).Run();
@@ -62,7 +62,7 @@ public sealed class ProgramReleaseTests
     [ProgramFact]
     public void A_schedule_of_a_release_keeps_its_threads()
     {
-        var file = ScheduleFile.Read(SavedScheduleTests.PathOf("threads.json", "52048eb"), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(ReleasedSchedules.PathOf("threads.json", "52048eb"), ClusterScenario.Instance);
         var program = SampleRunTests.ProgramOf("tests/Fixtures/Threads");
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => program));
 
@@ -76,7 +76,7 @@ public sealed class ProgramReleaseTests
     [ProgramFact]
     public void A_saved_race_of_a_release_still_fails()
     {
-        var file = ScheduleFile.Read(SavedScheduleTests.PathOf("race.json", "74d4547"), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(ReleasedSchedules.PathOf("race.json", "74d4547"), ClusterScenario.Instance);
         var program = SampleRunTests.ProgramOf("tests/Fixtures/Threads");
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => program));
 
@@ -88,5 +88,5 @@ public sealed class ProgramReleaseTests
 
     [ProgramFact]
     public void A_test_binary_of_the_release_finds_the_same_seed() =>
-        Assert.Equal("seed 2 failed", SimulatorReleaseTests.CallOldTest("Program", _program));
+        Assert.Equal("seed 2 failed", ReleasedSimulator.CallOldTest("Program", _program));
 }

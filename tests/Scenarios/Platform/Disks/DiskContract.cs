@@ -18,6 +18,18 @@ internal static class DiskContract
         ScratchFileFailsAtOnce, WrittenDataOutlivesTheProcess, StorageStopsAtAnyErrorAndKeepsWhatItAcknowledged,
     ];
 
+    public static async Task KeepsAsync(DiskWorld world, Func<DiskWorld, Task> clause)
+    {
+        try
+        {
+            await world.RunAsync(() => clause(world));
+        }
+        catch (Exception failure)
+        {
+            throw new InvalidOperationException($"{world.GetType().Name} breaks {clause.Method.Name}.", failure);
+        }
+    }
+
     private static async Task FlushReportsFailedWriteOnce(DiskWorld world)
     {
         using var file = await world.Start().OpenAsync("a");

@@ -9,18 +9,6 @@ public sealed class SimulatedDiskContractTests
     public async Task The_simulated_disk_keeps_the_contract()
     {
         foreach (var clause in DiskContract.Clauses)
-            await KeepsAsync(new SimulatedDiskWorld(), clause);
-    }
-
-    internal static async Task KeepsAsync(DiskWorld world, Func<DiskWorld, Task> clause)
-    {
-        try
-        {
-            await world.RunAsync(() => clause(world));
-        }
-        catch (Exception failure)
-        {
-            throw new InvalidOperationException($"{world.GetType().Name} breaks {clause.Method.Name}.", failure);
-        }
+            await DiskContract.KeepsAsync(new SimulatedDiskWorld(), clause);
     }
 }

@@ -22,7 +22,7 @@ public sealed class CostTests
     public void Events_and_bytes_for_each_operation_have_not_grown(
         string focus, ulong seeds, int operations, double events, double kilobytes)
     {
-        var saved = ScheduleFile.Read(SavedScheduleTests.PathOf($"{focus}.json"), ClusterScenario.Instance).Schedule;
+        var saved = ScheduleFile.Read(ReleasedSchedules.PathOf($"{focus}.json"), ClusterScenario.Instance).Schedule;
         // The first run in a process also fills static tables.
         saved.Run();
 

@@ -74,7 +74,7 @@ public sealed class EditedScheduleTests : IDisposable
     }
 
     private static JsonNode Saved(string focus) =>
-        JsonNode.Parse(File.ReadAllText(SavedScheduleTests.PathOf($"{focus}.json")))!;
+        JsonNode.Parse(File.ReadAllText(ReleasedSchedules.PathOf($"{focus}.json")))!;
 
     private static IEnumerable<(string Setting, JsonNode Zero)> NumbersIn(JsonNode? node, string path) => node switch
     {
