@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using RaftKv.Client;
+using RaftKv.Fixtures.Processes;
 using RaftKv.KeyValue;
-using RaftKv.Torture.Processes;
 
 namespace RaftKv.Bench;
 

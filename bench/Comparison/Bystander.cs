@@ -1,4 +1,4 @@
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Bench.Comparison;
 

@@ -1,4 +1,4 @@
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 using static RaftKv.Bench.Comparison.EtcdServers;
 
 namespace RaftKv.Bench.Comparison;

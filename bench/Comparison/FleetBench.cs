@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Bench.Comparison;
 

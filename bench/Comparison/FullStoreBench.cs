@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Text.RegularExpressions;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 using static RaftKv.Bench.Comparison.NumberedKeys;
 
 namespace RaftKv.Bench.Comparison;

@@ -2,7 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 using static RaftKv.Bench.Comparison.EtcdServers;
 
 namespace RaftKv.Bench.Comparison;

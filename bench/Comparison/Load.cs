@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Bench.Comparison;
 

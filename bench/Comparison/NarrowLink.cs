@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Bench.Comparison;
 

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using RaftKv.Client;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Bench.Comparison;
 

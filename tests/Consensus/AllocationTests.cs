@@ -1,7 +1,6 @@
-using RaftKv.Consensus;
 using Xunit;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>In normal operation, the core commits and compacts entries without allocating memory.</summary>
 public sealed class AllocationTests

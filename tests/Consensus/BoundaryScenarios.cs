@@ -1,9 +1,9 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
 using static RaftKv.Consensus.MemberChangeKind;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>Terms, changes of members and waits at the ends of their ranges.</summary>
 public sealed class BoundaryScenarios

@@ -1,8 +1,8 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>Heartbeats wait behind a long message. Server 1 leads term 1, and no whole message arrives.</summary>
 public sealed class BusyLinkScenarios

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
-using RaftKv.Consensus;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>
 /// A consensus core with a disk that is durable at once and a state machine that does nothing. Messages move by

@@ -1,9 +1,9 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using RaftKv.Diagnostics;
 using Xunit;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>A server sends no promise before the promised state is durable.</summary>
 public sealed class DurabilityScenarios

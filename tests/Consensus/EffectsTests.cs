@@ -1,7 +1,6 @@
-using RaftKv.Consensus;
 using Xunit;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 public sealed class EffectsTests
 {

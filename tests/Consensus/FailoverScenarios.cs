@@ -1,8 +1,8 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>Elections that do not wait for a time-out, because the leader refuses connections.</summary>
 public sealed class FailoverScenarios

@@ -1,8 +1,8 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>
 /// Messages from an attacker that knows the cluster. None of them may stop a server or do lasting damage.

@@ -1,9 +1,9 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
 using static RaftKv.Consensus.MemberChangeKind;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>A follower starts with an empty directory, while its leader stays the same.</summary>
 public sealed class LostDirectoryScenarios

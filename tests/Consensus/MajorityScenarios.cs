@@ -1,9 +1,9 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
 using static RaftKv.Consensus.MemberChangeKind;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>A change of members must leave a majority of servers that answer.</summary>
 public sealed class MajorityScenarios

@@ -1,10 +1,10 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using RaftKv.Storage;
 using Xunit;
 using static RaftKv.Consensus.MemberChangeKind;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>Changes of membership: paper §6, dissertation chapter 4, and after etcd's confchange scripts.</summary>
 public sealed class MembershipScenarios

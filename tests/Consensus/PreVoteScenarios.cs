@@ -1,8 +1,8 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>Dissertation §9.6, after etcd's prevote scripts and the issues about PreVote with CheckQuorum.</summary>
 public sealed class PreVoteScenarios

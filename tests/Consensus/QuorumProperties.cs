@@ -1,8 +1,7 @@
 using FsCheck.Xunit;
-using RaftKv.Consensus;
 using Xunit;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>
 /// Compares quorums and ballots with the definition of a majority; after etcd's quorum/testdata majority_commit,

@@ -1,8 +1,7 @@
 using FsCheck.Xunit;
-using RaftKv.Consensus;
 using Xunit;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>Compares the chunked log with a plain list, and checks that slices never change.</summary>
 public sealed class RaftLogProperties

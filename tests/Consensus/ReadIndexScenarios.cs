@@ -1,8 +1,8 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>Dissertation §6.4, after etcd's TestReadOnly tests.</summary>
 public sealed class ReadIndexScenarios

@@ -1,9 +1,9 @@
-using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using RaftKv.Diagnostics;
 using Xunit;
-using static RaftKv.Scenarios.Consensus.TestServer;
+using static RaftKv.CoreRigs.TestServer;
 
-namespace RaftKv.Scenarios.Consensus;
+namespace RaftKv.Consensus.Tests;
 
 /// <summary>A cluster of one, and the invariants that need only one server.</summary>
 public sealed class SingleServerScenarios

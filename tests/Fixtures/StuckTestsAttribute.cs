@@ -3,9 +3,9 @@ using System.Diagnostics;
 using System.Reflection;
 using Xunit.Sdk;
 
-[assembly: RaftKv.TestProgress.StuckTests]
+[assembly: RaftKv.Fixtures.StuckTests]
 
-namespace RaftKv.TestProgress;
+namespace RaftKv.Fixtures;
 
 /// <summary>
 /// Ends the process of the tests when it computes for minutes, and no test ends. The simulator's watchdog sees only

@@ -1,9 +1,9 @@
 using System.Buffers;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>Snapshots with the changes since another one.</summary>
 public sealed class ChangesTests

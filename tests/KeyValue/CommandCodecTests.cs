@@ -1,10 +1,10 @@
 using FsCheck;
 using FsCheck.Xunit;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 [Properties(Arbitrary = [typeof(KvCommands)])]
 public sealed class CommandCodecTests
@@ -91,7 +91,7 @@ public sealed class CommandCodecTests
             Record.Exception(() => KvCommandCodec.Check(bytes))?.Message);
     }
 
-    [Property(Arbitrary = [typeof(Rpc.WireRecords)])]
+    [Property(Arbitrary = [typeof(WireRecords)])]
     public void Any_command_survives_the_log(KvCommand command)
     {
         var bytes = KvCommandCodec.Encode(command with { RequestId = new(1), FirstUnacknowledged = new(1) });

@@ -1,10 +1,9 @@
 using System.Buffers;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>The rules that commands of version 8 bring.</summary>
 public sealed class CommandPartsTests

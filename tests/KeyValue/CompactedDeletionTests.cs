@@ -1,9 +1,9 @@
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>A replica frees compacted history slowly, and one that starts from a snapshot never had it.</summary>
 public sealed class CompactedDeletionTests

@@ -1,9 +1,9 @@
 using FsCheck.Xunit;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>
 /// Takes a store exactly to the limits that the oracle leaves open. Members of different releases must agree on them,

@@ -1,9 +1,9 @@
 using FsCheck.Xunit;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 [Properties(Arbitrary = [typeof(KvCommands)])]
 public sealed class ExactlyOnceTests

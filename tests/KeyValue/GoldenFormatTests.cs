@@ -1,10 +1,10 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>
 /// One sample of everything that the store puts into logs and snapshots. The bytes must not change by accident: a

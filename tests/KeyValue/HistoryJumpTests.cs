@@ -1,9 +1,8 @@
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
 using RaftKv.Scheduling;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 public sealed class HistoryJumpTests
 {

@@ -1,8 +1,7 @@
 using FsCheck.Xunit;
-using RaftKv.KeyValue;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 public sealed class HistoryPinsTests
 {

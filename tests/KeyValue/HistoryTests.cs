@@ -1,10 +1,10 @@
 using System.Globalization;
 using FsCheck.Xunit;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>Compares the history with a model that keeps a copy of every state and a list of all changes.</summary>
 public sealed class HistoryTests

@@ -1,7 +1,7 @@
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>The limits of what a store keeps for a client: results for retries, and history for a read.</summary>
 public sealed class KeptForClientTests

@@ -1,10 +1,10 @@
 using System.Buffers;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using RaftKv.Wire;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>A snapshot costs the leases that it needs, a block at a time.</summary>
 public sealed class LeaseSnapshotTests

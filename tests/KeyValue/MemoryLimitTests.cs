@@ -1,9 +1,9 @@
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using RaftKv.Scheduling;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>The bytes that a store without a server counts towards a memory limit.</summary>
 public sealed class MemoryLimitTests

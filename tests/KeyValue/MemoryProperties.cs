@@ -1,11 +1,10 @@
 using FsCheck.Xunit;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.CoreRigs;
 using RaftKv.Scheduling;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>Fills and empties the parts that manage memory, with sizes that the store of a seed never has.</summary>
 public sealed class MemoryProperties

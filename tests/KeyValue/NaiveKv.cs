@@ -1,8 +1,8 @@
 using System.Text;
-using RaftKv.KeyValue;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using RaftKv.CoreRigs;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>A simple model of the store and its sessions.</summary>
 internal sealed class NaiveKv(KvLimits limits)

@@ -1,8 +1,8 @@
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>Delete, CompareAndSwap, Scan and Transaction, and the revision that every reply carries.</summary>
 public sealed class OperationTests

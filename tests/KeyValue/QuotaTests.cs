@@ -1,8 +1,8 @@
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>The behaviour of a store that has reached its quota.</summary>
 public sealed class QuotaTests

@@ -1,8 +1,7 @@
-using RaftKv.KeyValue;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>No release replays a log whose rules it does not know.</summary>
 public sealed class RecordedFormatTests

@@ -1,9 +1,9 @@
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using RaftKv.Scheduling;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>Reading its snapshots takes a member no more memory than it has had in service.</summary>
 public sealed class RestartMemoryTests

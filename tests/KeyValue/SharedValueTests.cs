@@ -1,9 +1,8 @@
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.CoreRigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>Long values that stay in their commands of the log.</summary>
 public sealed class SharedValueTests

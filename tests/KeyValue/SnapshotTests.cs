@@ -2,12 +2,12 @@ using System.Buffers;
 using System.Text;
 using FsCheck.Xunit;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
-using static RaftKv.Scenarios.KeyValue.KvRig;
+using static RaftKv.CoreRigs.KvCommands;
+using static RaftKv.CoreRigs.KvRig;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 [Properties(Arbitrary = [typeof(KvCommands)])]
 public sealed class SnapshotTests

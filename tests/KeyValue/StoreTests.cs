@@ -1,9 +1,8 @@
 using System.Text;
 using FsCheck.Xunit;
-using RaftKv.KeyValue;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 public sealed class StoreTests
 {

@@ -1,7 +1,7 @@
-using RaftKv.KeyValue;
+using RaftKv.CoreRigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.KeyValue;
+namespace RaftKv.KeyValue.Tests;
 
 /// <summary>Which values are in memory, and what happens to the scratch file.</summary>
 public sealed class ValueMemoryTests

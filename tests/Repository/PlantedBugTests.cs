@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.RepositoryTests;
 
 /// <summary>The patches in tools/PlantedBugs stay usable while the code changes.</summary>
 public sealed partial class PlantedBugTests

@@ -1,12 +1,12 @@
-using RaftKv.Scenarios.Etcd;
-using RaftKv.Scenarios.Node;
-using RaftKv.Scenarios.Programs;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Etcd;
+using RaftKv.SystemTests.Programs;
 using Xunit;
 using Xunit.Abstractions;
 
-[assembly: TestCollectionOrderer("RaftKv.Scenarios.LongestFirst", "RaftKv.SystemTests")]
+[assembly: TestCollectionOrderer("RaftKv.SystemTests.LongestFirst", "RaftKv.SystemTests")]
 
-namespace RaftKv.Scenarios;
+namespace RaftKv.SystemTests;
 
 /// <summary>Starts the long collections first. Otherwise one of them runs alone at the end.</summary>
 public sealed class LongestFirst : ITestCollectionOrderer

@@ -1,6 +1,6 @@
 using System.Text;
 using System.Text.Json.Nodes;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Torture;
 

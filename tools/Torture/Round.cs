@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.Fixtures.Processes;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Node.Commands;

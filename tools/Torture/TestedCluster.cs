@@ -1,8 +1,8 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
-using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture;
 

@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using System.Text.Json;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Node.Startup;
-using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture;
 

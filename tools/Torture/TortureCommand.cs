@@ -1,6 +1,6 @@
 using System.CommandLine;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Torture.Loads;
-using RaftKv.Torture.Processes;
 using RaftKv.Torture.Soak;
 
 namespace RaftKv.Torture;

@@ -1,7 +1,7 @@
 using System.Diagnostics;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Linearizability;
 using RaftKv.Torture.Faults;
-using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture;
 

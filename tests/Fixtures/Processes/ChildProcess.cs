@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
 
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>A running program and its output. The process ends with this object.</summary>
 internal sealed class ChildProcess : IDisposable

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>
 /// Injects disk errors into another process by the preloaded library <c>diskfaults.c</c>, whose first lines list the

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>Waits for what other processes bring about.</summary>
 internal static class Eventually

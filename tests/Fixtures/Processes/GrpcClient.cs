@@ -7,7 +7,7 @@ using System.Runtime.CompilerServices;
 using System.Threading.Channels;
 using Google.Protobuf;
 
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>A client that speaks gRPC with nothing but <see cref="HttpClient"/>. It has one connection.</summary>
 internal sealed class GrpcClient(string endpoint, SslClientAuthenticationOptions? tls = null) : IDisposable

@@ -2,7 +2,7 @@ using System.IO.Pipes;
 using System.Runtime;
 using System.Runtime.InteropServices;
 
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>Reads the counters of a server's garbage collector and compiler, if it runs on the .NET runtime.</summary>
 internal sealed class HeapProbe : IDisposable

@@ -1,4 +1,4 @@
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>Members on this machine, with a temporary directory. Both end with this object.</summary>
 internal sealed class LoopbackCluster : IDisposable

@@ -1,6 +1,6 @@
 using System.Globalization;
 
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>A member of RaftKv or of etcd on this machine: its ports, its flags and its process.</summary>
 /// <param name="name">Its name for etcd's flags.</param>

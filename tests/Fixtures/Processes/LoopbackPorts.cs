@@ -1,7 +1,7 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>
 /// Ports that nobody listens at, below those that the system gives to outgoing connections. Each is given out once: as

@@ -1,4 +1,4 @@
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 /// <summary>The runtime calls this in each server that answers a <see cref="HeapProbe"/>.</summary>
 /// <remarks>It must have no namespace.</remarks>

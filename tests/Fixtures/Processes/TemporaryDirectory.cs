@@ -1,4 +1,4 @@
-namespace RaftKv.Torture.Processes;
+namespace RaftKv.Fixtures.Processes;
 
 /// <summary>A directory that is deleted with all its content.</summary>
 internal sealed class TemporaryDirectory : IDisposable

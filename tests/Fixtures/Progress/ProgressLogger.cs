@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Microsoft.VisualStudio.TestPlatform.ObjectModel;
 using Microsoft.VisualStudio.TestPlatform.ObjectModel.Client;
 
-namespace RaftKv.TestProgress;
+namespace RaftKv.Fixtures.Progress;
 
 /// <summary>
 /// Prints a line every 30 s while the tests of an assembly run. The console logger prints either nothing until the end,

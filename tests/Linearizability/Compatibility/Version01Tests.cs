@@ -2,7 +2,7 @@ using RaftKv.Linearizability.Formats;
 using RaftKv.Linearizability.Models;
 using RaftKv.Linearizability.Online;
 using RaftKv.Linearizability.Tests.Formats;
-using RaftKv.Linearizability.Tests.Oracle;
+using RaftKv.Linearizability.Tests.Search;
 using Xunit;
 
 #pragma warning disable CS0618

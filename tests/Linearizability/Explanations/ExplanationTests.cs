@@ -1,9 +1,9 @@
 using RaftKv.Linearizability.Explanations;
 using RaftKv.Linearizability.Models;
-using RaftKv.Linearizability.Tests.Oracle;
+using RaftKv.Linearizability.Tests.Search;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests;
+namespace RaftKv.Linearizability.Tests.Explanations;
 
 public sealed class ExplanationTests
 {

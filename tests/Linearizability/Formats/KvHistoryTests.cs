@@ -1,6 +1,6 @@
 using System.Text;
 using RaftKv.Linearizability.Models;
-using RaftKv.Linearizability.Tests.Oracle;
+using RaftKv.Linearizability.Tests.Search;
 using Xunit;
 
 namespace RaftKv.Linearizability.Tests.Formats;

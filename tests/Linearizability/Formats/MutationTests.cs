@@ -1,5 +1,5 @@
 using System.Text;
-using RaftKv.Linearizability.Tests.Oracle;
+using RaftKv.Linearizability.Tests.Search;
 using Xunit;
 
 namespace RaftKv.Linearizability.Tests.Formats;

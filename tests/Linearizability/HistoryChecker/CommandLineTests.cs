@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 using RaftKv.HistoryChecker.Commands;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests.Tool;
+namespace RaftKv.Linearizability.Tests.HistoryChecker;
 
 public sealed class CommandLineTests : IDisposable
 {

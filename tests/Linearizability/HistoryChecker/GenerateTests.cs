@@ -2,7 +2,7 @@ using RaftKv.HistoryChecker.Commands;
 using RaftKv.Linearizability.Explanations;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests.Tool;
+namespace RaftKv.Linearizability.Tests.HistoryChecker;
 
 public sealed class GenerateTests : IDisposable
 {

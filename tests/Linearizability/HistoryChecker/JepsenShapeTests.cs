@@ -3,7 +3,7 @@ using RaftKv.HistoryChecker.Commands;
 using RaftKv.Linearizability.Tests.Formats;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests.Tool;
+namespace RaftKv.Linearizability.Tests.HistoryChecker;
 
 /// <summary>Queues, deletes, events without a process, failed writes, and the JSON of the commands.</summary>
 public sealed class JepsenShapeTests : IDisposable

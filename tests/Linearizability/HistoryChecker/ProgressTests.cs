@@ -1,7 +1,7 @@
 using RaftKv.Terminals;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests.Tool;
+namespace RaftKv.Linearizability.Tests.HistoryChecker;
 
 /// <summary>The line of a progress bar.</summary>
 public sealed class ProgressTests

@@ -4,7 +4,7 @@ using RaftKv.HistoryChecker.Commands;
 using RaftKv.Linearizability.Tests.Formats;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests.Tool;
+namespace RaftKv.Linearizability.Tests.HistoryChecker;
 
 /// <summary>The command line says how it has read a file.</summary>
 public sealed class ReadingTests : IDisposable

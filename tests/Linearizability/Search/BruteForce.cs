@@ -1,4 +1,4 @@
-namespace RaftKv.Linearizability.Tests.Oracle;
+namespace RaftKv.Linearizability.Tests.Search;
 
 /// <summary>
 /// Checks linearizability by its definition: it tries every order of the operations, with and without those of unknown

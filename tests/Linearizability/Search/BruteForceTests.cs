@@ -3,7 +3,7 @@ using RaftKv.Linearizability.Models;
 using RaftKv.Linearizability.Search;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests.Oracle;
+namespace RaftKv.Linearizability.Tests.Search;
 
 /// <summary>Compares the checker with the definition, on small random histories of every model.</summary>
 public sealed class BruteForceTests

@@ -2,7 +2,7 @@ using System.Globalization;
 using FsCheck;
 using FsCheck.Fluent;
 
-namespace RaftKv.Linearizability.Tests.Oracle;
+namespace RaftKv.Linearizability.Tests.Search;
 
 /// <summary>The number and the seed of the random histories for each property.</summary>
 internal static class Cases

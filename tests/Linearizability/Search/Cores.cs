@@ -1,4 +1,4 @@
-namespace RaftKv.Linearizability.Tests.Oracle;
+namespace RaftKv.Linearizability.Tests.Search;
 
 /// <summary>Checks by brute force whether some operations are a core. It can handle about eight operations.</summary>
 internal static class Cores

@@ -1,4 +1,4 @@
-namespace RaftKv.Linearizability.Tests.Oracle;
+namespace RaftKv.Linearizability.Tests.Search;
 
 /// <summary>The kinds of operations on a mutex.</summary>
 internal enum LatchInput

@@ -1,4 +1,4 @@
-namespace RaftKv.Linearizability.Tests.Oracle;
+namespace RaftKv.Linearizability.Tests.Search;
 
 /// <summary>
 /// Generates small random histories: operations that take effect one at a time, some of them with a wrong answer. About

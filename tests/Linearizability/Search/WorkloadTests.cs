@@ -2,7 +2,7 @@ using RaftKv.Linearizability.Explanations;
 using RaftKv.Linearizability.Tests.Formats;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests.Oracle;
+namespace RaftKv.Linearizability.Tests.Search;
 
 /// <summary>
 /// Writes random histories of Jepsen's workloads as EDN, and compares the verdict on that text with brute force. The

@@ -3,7 +3,7 @@ using RaftKv.Linearizability.Search;
 using RaftKv.Linearizability.Values;
 using Xunit;
 
-namespace RaftKv.Linearizability.Tests;
+namespace RaftKv.Linearizability.Tests.Values;
 
 public sealed class ValueOrderTests
 {

@@ -2,7 +2,7 @@ using System.Reflection;
 using System.Runtime.CompilerServices;
 using Xunit;
 
-namespace RaftKv.Scenarios.Architecture;
+namespace RaftKv.RepositoryTests.Architecture;
 
 /// <summary>
 /// The analyzer ignores a line that matches no symbol. These tests find misspelt lines, and overloads that a newer

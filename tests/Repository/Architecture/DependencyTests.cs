@@ -4,12 +4,12 @@ using NetArchTest.Rules;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
 
-namespace RaftKv.Scenarios.Architecture;
+namespace RaftKv.RepositoryTests.Architecture;
 
 /// <summary>Dependencies point one way; see ARCHITECTURE.md.</summary>
 public sealed class DependencyTests

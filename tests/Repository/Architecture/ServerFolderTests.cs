@@ -2,11 +2,11 @@ using System.Reflection;
 using System.Text.RegularExpressions;
 using NetArchTest.Rules;
 using RaftKv.Etcd;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 
-namespace RaftKv.Scenarios.Architecture;
+namespace RaftKv.RepositoryTests.Architecture;
 
 /// <summary>The folders of <c>Server/</c> share one namespace, so these tests find their types in the files.</summary>
 public sealed partial class ServerFolderTests

@@ -2,7 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using Xunit;
 
-namespace RaftKv.Scenarios.Architecture;
+namespace RaftKv.RepositoryTests.Architecture;
 
 /// <summary>Project rules that a test can check.</summary>
 public sealed partial class TidyTests

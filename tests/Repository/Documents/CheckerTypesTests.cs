@@ -2,9 +2,10 @@ using System.ComponentModel;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using RaftKv.Linearizability;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 /// <summary>The page of the checker's package lists every public type with its members, and nothing else.</summary>
 public sealed partial class CheckerTypesTests

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 /// <summary>Tests, scripts and files that a page names exist.</summary>
 public sealed partial class CitationTests
@@ -17,7 +18,7 @@ public sealed partial class CitationTests
     [MemberData(nameof(Pages))]
     public void Every_script_that_a_page_names_exists(string page)
     {
-        var room = Path.Combine(Repository.Root, "tests", "Scenarios", "Scripts");
+        var room = Path.Combine(Repository.Root, "tests", "Parts", "Scripts");
         var scripts = Directory.EnumerateFiles(room, "*.txt", SearchOption.AllDirectories).Select(Path.GetFileName);
         Assert.Empty(Code(page).Where(name => ScriptName().IsMatch(name)).Except(scripts));
     }

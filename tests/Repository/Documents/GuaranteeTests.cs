@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 /// <summary>The page of guarantees names checks that the simulator has.</summary>
 public sealed partial class GuaranteeTests

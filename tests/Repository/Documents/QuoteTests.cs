@@ -1,7 +1,8 @@
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Documents.Quotes;
+using static RaftKv.Rigs.Quotes;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 /// <summary>The C# on the pages is quoted from <c>samples/</c>, which the build compiles.</summary>
 public sealed class QuoteTests

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 /// <summary>The manual speaks to users, and they can find each of its pages.</summary>
 public sealed partial class ReadingTests

@@ -1,7 +1,8 @@
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 /// <summary>An alert must say what to do, because it may wake somebody up.</summary>
 public sealed partial class RunbookTests

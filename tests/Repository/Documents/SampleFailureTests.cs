@@ -1,7 +1,8 @@
+using RaftKv.Rigs;
 using Samples;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 public sealed class SampleFailureTests
 {

@@ -1,9 +1,10 @@
 using System.ComponentModel;
 using System.Text.RegularExpressions;
 using RaftKv.Client;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.RepositoryTests.Documents;
 
 /// <summary>IntelliSense offers the types of the library that its users name, and not those of Raft's core.</summary>
 public sealed class VisibleTypesTests

@@ -3,7 +3,7 @@ using RaftKv.Classes.Json;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Storage;

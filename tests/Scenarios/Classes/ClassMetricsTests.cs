@@ -2,7 +2,7 @@ using System.Diagnostics.Metrics;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 

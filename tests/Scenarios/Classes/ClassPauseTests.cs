@@ -2,7 +2,7 @@ using System.Collections.Immutable;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Extensions;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using Xunit;
 

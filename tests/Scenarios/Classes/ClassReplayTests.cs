@@ -4,7 +4,7 @@ using RaftKv.Extensions;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;

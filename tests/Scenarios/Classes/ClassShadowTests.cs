@@ -1,6 +1,6 @@
 using RaftKv.Classes;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Classes;

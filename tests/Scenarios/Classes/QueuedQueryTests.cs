@@ -1,6 +1,6 @@
 using RaftKv.Classes;
 using RaftKv.Client;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using RaftKv.Client;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using Xunit;

@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rigs;
 using RaftKv.Sim.Cluster;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Client;

@@ -1,8 +1,9 @@
 using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;

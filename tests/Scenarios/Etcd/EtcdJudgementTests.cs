@@ -1,7 +1,8 @@
 using Google.Protobuf;
+using RaftKv.CoreRigs;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;

@@ -1,8 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Consensus;
+using RaftKv.CoreRigs;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using Xunit;

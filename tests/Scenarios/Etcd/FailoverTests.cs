@@ -3,7 +3,7 @@ using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Seeds;

@@ -1,5 +1,5 @@
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;
 

@@ -1,7 +1,7 @@
 using FsCheck.Xunit;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.Checks;
 using Xunit;
 using static RaftKv.Etcd.Protocol.AlarmRequest.Types;

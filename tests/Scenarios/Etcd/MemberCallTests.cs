@@ -1,7 +1,7 @@
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Storage;
 using Xunit;

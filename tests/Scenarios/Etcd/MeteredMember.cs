@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
 using Xunit;

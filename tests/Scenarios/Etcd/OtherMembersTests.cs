@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using Xunit;

@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.World;
 using Xunit;
 

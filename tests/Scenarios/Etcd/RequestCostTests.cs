@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;
 

@@ -1,7 +1,7 @@
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;

@@ -3,11 +3,11 @@ using FsCheck.Xunit;
 using Google.Protobuf;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Sim.Checks.Etcd;
 using Xunit;
-using static RaftKv.Scenarios.Rigs.EtcdCalls;
+using static RaftKv.Rigs.EtcdCalls;
 
 namespace RaftKv.Scenarios.Etcd;
 

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 using RaftKv.Client;
 using RaftKv.Extensions;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Extensions;

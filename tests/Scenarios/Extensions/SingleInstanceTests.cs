@@ -1,6 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Extensions;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
 namespace RaftKv.Scenarios.Extensions;

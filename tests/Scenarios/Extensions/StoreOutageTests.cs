@@ -2,7 +2,7 @@ using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using RaftKv.Client;
 using RaftKv.Extensions;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
 namespace RaftKv.Scenarios.Extensions;

@@ -1,13 +1,14 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using RaftKv.CoreRigs;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Scenarios.Etcd;
-using RaftKv.Scenarios.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Sim.Checks.Etcd;
 using Xunit;

@@ -1,11 +1,11 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
-using static RaftKv.Scenarios.Rigs.LabSession;
+using static RaftKv.CoreRigs.KvCommands;
+using static RaftKv.Rigs.LabSession;
 
 namespace RaftKv.Scenarios.KeyValue;
 

@@ -1,14 +1,14 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Etcd;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Etcd.Users;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 using Member = RaftKv.Consensus.Member;
 
 namespace RaftKv.Scenarios.KeyValue;

@@ -3,9 +3,9 @@ using RaftKv.Maintenance;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>
 /// Harms each file of a stopped member in each way, and then all files of one suffix. The member has all acknowledged

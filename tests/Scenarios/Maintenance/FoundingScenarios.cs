@@ -1,12 +1,12 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Members with etcd's flags, which say <c>new</c> whatever has happened to their directories.</summary>
 public sealed class FoundingScenarios

@@ -4,9 +4,9 @@ using RaftKv.Maintenance;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Clusters of the same name at reused addresses.</summary>
 public sealed class IdentityScenarios
@@ -205,7 +205,7 @@ public sealed class IdentityScenarios
         {
             await using var clerk = new Clerk(server.Node.Platform, new ClerkOptions
             {
-                ClusterId = Cluster,
+                ClusterId = OperatorLab.Cluster,
                 Endpoints = AddressesOf(theirs),
                 Founding = () => server.Node.Founding,
             });

@@ -7,9 +7,9 @@ using RaftKv.Hosting;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Writes to the keys in which a cluster keeps its own data.</summary>
 public sealed class InternalKeyScenarios

@@ -4,9 +4,9 @@ using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Nodes whose option for shards contradicts their data. Earlier releases have left no layout file.</summary>
 public sealed class LayoutScenarios

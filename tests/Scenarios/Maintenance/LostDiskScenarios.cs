@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>A voter that starts again with an empty directory.</summary>
 public sealed class LostDiskScenarios

@@ -5,9 +5,9 @@ using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Members lose their log, or a part of it, while they run or are stopped.</summary>
 public sealed class LostLogScenarios

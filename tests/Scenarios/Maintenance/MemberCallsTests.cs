@@ -1,9 +1,9 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 public sealed class MemberCallsTests
 {

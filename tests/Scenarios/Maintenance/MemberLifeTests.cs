@@ -2,13 +2,13 @@ using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Three members with etcd's flags: when each may begin to serve, and when it must end.</summary>
 public sealed class MemberLifeTests

@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>A member moves to another address while a follower is down.</summary>
 public sealed class MovedLeaderScenarios

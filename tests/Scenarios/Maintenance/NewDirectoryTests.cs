@@ -2,12 +2,12 @@ using RaftKv.Consensus;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Storage;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>A founding or a restore finishes, or leaves nothing with which a node starts.</summary>
 public sealed class NewDirectoryTests : IDisposable

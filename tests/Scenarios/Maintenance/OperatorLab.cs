@@ -6,8 +6,7 @@ using RaftKv.Etcd;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Catalogue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
@@ -15,7 +14,7 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Machines on which an operator founds, backs up, restores and recovers clusters of the same name.</summary>
 internal sealed class OperatorLab : Lab

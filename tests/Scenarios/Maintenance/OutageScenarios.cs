@@ -1,7 +1,7 @@
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>The warnings in the log while a cluster has no leader.</summary>
 public sealed class OutageScenarios

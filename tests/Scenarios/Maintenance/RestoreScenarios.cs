@@ -4,9 +4,9 @@ using RaftKv.Maintenance;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Stores that come back from a backup or from the nodes that have survived.</summary>
 public sealed class RestoreScenarios

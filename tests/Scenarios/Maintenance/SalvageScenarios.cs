@@ -2,9 +2,9 @@ using RaftKv.Maintenance;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>A sector of the log reads as zeros. Each member takes a snapshot after 20 entries.</summary>
 public sealed class SalvageScenarios

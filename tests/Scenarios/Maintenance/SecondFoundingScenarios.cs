@@ -2,9 +2,9 @@ using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Founders without data, beside a cluster that does not answer their questions.</summary>
 public sealed class SecondFoundingScenarios

@@ -7,9 +7,9 @@ using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>A cluster that begins twice from equal inputs, so that both lives have the same fingerprint.</summary>
 public sealed class SecondLifeScenarios
@@ -340,7 +340,7 @@ public sealed class SecondLifeScenarios
     private static void SetTerm(Machine node, long term) => node.Run(async platform =>
     {
         var (persister, _) = await Persister.OpenAsync(
-            platform.Disk, node.Options.Storage, new(Cluster, node.Member.Id), FirstStart.Refused);
+            platform.Disk, node.Options.Storage, new(OperatorLab.Cluster, node.Member.Id), FirstStart.Refused);
         using (persister)
         {
             persister.Append(new(1, StorageWriteKind.HardState) { HardState = new(new Term(term), NodeId.None) });

@@ -3,9 +3,9 @@ using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Stores with shards that come back on more nodes than a shard has copies.</summary>
 public sealed class ShardRestoreScenarios

@@ -3,14 +3,14 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Http;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>The status and the metrics of a store with shards.</summary>
 public sealed class ShardViewScenarios

@@ -1,7 +1,7 @@
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Nodes that stop in order, as after SIGTERM.</summary>
 public sealed class ShutdownScenarios

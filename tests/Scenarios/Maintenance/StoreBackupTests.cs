@@ -1,12 +1,12 @@
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Where a backup comes from, which older ones it replaces, and which cluster it founds.</summary>
 public sealed class StoreBackupTests

@@ -3,9 +3,9 @@ using RaftKv.Etcd;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>A follower has founded a cluster of its own, with the same name, id and address.</summary>
 public sealed class StrangerScenarios

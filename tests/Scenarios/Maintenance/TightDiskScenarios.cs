@@ -5,9 +5,9 @@ using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
-namespace RaftKv.Scenarios.Operations;
+namespace RaftKv.Scenarios.Maintenance;
 
 /// <summary>Optional work on disks that are nearly full. A segment has 64 KiB.</summary>
 public sealed class TightDiskScenarios

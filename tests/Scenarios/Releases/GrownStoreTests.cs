@@ -3,7 +3,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using Xunit;

@@ -3,7 +3,7 @@ using System.Text.Json.Nodes;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
-using static RaftKv.Scenarios.Releases.ReleasedSchedules;
+using static RaftKv.Rigs.ReleasedSchedules;
 
 namespace RaftKv.Scenarios.Releases;
 

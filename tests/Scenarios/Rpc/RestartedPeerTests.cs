@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rigs;
 using RaftKv.Scenarios.Server;
 using Xunit;
 

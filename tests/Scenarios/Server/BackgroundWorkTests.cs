@@ -1,4 +1,4 @@
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using Xunit;
 

@@ -2,9 +2,9 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Etcd;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Scenarios.Etcd.Users;
 using RaftKv.Scheduling;
 using Xunit;
 

@@ -1,10 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>The next segment must be ready before the log needs it. A segment holds about 30 entries here.</summary>
 public sealed class BlankSegmentTests

@@ -1,11 +1,11 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>Callers that dispose the replica while it answers them, or that use another thread.</summary>
 public sealed class CallerTests

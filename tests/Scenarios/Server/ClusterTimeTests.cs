@@ -1,12 +1,12 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Server;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>The cluster time, by which sessions expire.</summary>
 public sealed class ClusterTimeTests

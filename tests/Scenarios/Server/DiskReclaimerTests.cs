@@ -1,13 +1,13 @@
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>Deleted data gives its disk back. The store has 100 values, all of them in its scratch file.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The Clerk ends with its simulated world.")]

@@ -1,14 +1,13 @@
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using Samples;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 public sealed class FullDiskTests
 {

@@ -1,12 +1,12 @@
 using FsCheck.Xunit;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>Starts, fills, stops and deletes the groups of one node in any order, with restarts between.</summary>
 public sealed class GroupProperties

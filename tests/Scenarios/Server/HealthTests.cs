@@ -5,7 +5,7 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>The health check names accidents of operation, with their remedies. Three nodes, in virtual time.</summary>
 public sealed class HealthTests

@@ -1,5 +1,5 @@
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;

@@ -10,7 +10,7 @@ using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>Clients that request many large answers at once, from a loop that must also send heartbeats.</summary>
 public sealed class LargeReadTests

@@ -5,7 +5,7 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>After a node has returned, it leads its share of the groups again.</summary>
 public sealed class LeaderBalanceTests

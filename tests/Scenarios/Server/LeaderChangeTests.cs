@@ -1,13 +1,13 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>An election time-out would bring a leader anyway, so only the time shows that shorter ways work.</summary>
 public sealed class LeaderChangeTests

@@ -1,6 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Storage;

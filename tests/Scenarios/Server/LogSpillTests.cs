@@ -1,12 +1,12 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>A follower restores a store that is far larger than the memory of the log, while a client writes.</summary>
 public sealed class LogSpillTests

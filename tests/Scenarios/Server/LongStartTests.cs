@@ -1,7 +1,7 @@
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>A start that takes long says how far it is.</summary>
 public sealed class LongStartTests

@@ -1,12 +1,11 @@
 using RaftKv.Consensus;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>A slow state machine on a loop that must also send heartbeats.</summary>
 public sealed class LongTurnTests : IDisposable

@@ -1,15 +1,14 @@
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rigs;
-using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using Samples;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>
 /// The log must not contain an entry that is larger than a message, because no leader could ever send it.

@@ -6,9 +6,9 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>Servers of two releases form one cluster. Nobody writes what the older release cannot read.</summary>
 public sealed class MixedVersionTests

@@ -1,14 +1,14 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>Commands that a server cannot read, from a newer release or from a stranger.</summary>
 public sealed class NewerCommandTests

@@ -5,7 +5,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>
 /// A server with a damaged log gets new data from the others. The cluster is watched by all checks of the simulator.

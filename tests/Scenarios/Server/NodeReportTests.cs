@@ -1,12 +1,12 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>A node reports its state truthfully: in its status, metrics, referrals and log.</summary>
 public sealed class NodeReportTests

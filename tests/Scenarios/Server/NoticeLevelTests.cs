@@ -1,6 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.World;
 using Xunit;
 

@@ -1,12 +1,12 @@
 using FsCheck.Xunit;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rigs;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>One member has an older protocol. Under faults, a leader that refuses too much only looks slow.</summary>
 public sealed class OlderMemberProperties

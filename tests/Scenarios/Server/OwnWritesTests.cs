@@ -1,7 +1,7 @@
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Wire;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>The troubles that an operator must learn of.</summary>
 public sealed class ReplicaLogTests

@@ -1,10 +1,10 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>Hands one replica's snapshot to another.</summary>
 public sealed class ReplicaRestoreTests

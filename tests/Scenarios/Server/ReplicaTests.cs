@@ -1,10 +1,10 @@
 using FsCheck.Xunit;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>What a replica adds to its core. In a cluster, Raft's retries would hide a mistake in each part.</summary>
 public sealed class ReplicaTests

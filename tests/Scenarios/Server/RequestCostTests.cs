@@ -1,12 +1,12 @@
 using System.Diagnostics.Metrics;
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>What requests cost a calm server, when its timers end them, and what its metrics say.</summary>
 public sealed class RequestCostTests

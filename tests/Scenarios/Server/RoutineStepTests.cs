@@ -1,9 +1,9 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>The end of one member costs neither the quorum nor the time of a lease.</summary>
 public sealed class RoutineStepTests

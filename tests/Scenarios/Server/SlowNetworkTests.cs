@@ -1,13 +1,13 @@
 using RaftKv.Etcd;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>A cluster with a long election time-out works on a network whose round trips take over a second.</summary>
 public sealed class SlowNetworkTests

@@ -1,10 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>How many round trips a snapshot of 200 chunks takes, and what the window does on a bad link.</summary>
 public sealed class SnapshotWindowTests

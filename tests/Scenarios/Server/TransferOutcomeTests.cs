@@ -1,11 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 using Role = RaftKv.Consensus.Role;
 
-namespace RaftKv.Scenarios.Replicas;
+namespace RaftKv.Scenarios.Server;
 
 /// <summary>A leader steps down when its successor asks for votes. The successor can still lose the election.</summary>
 public sealed class TransferOutcomeTests

@@ -1,4 +1,4 @@
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Wire;
 using Xunit;
 

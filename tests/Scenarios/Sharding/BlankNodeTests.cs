@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;

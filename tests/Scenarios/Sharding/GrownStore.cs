@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Operations;
+using RaftKv.Scenarios.Maintenance;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sharding;

@@ -1,7 +1,7 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Operations;
+using RaftKv.Scenarios.Maintenance;
 using RaftKv.Sharding;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Client;
-using RaftKv.Scenarios.Operations;
+using RaftKv.Scenarios.Maintenance;
 using RaftKv.Sim.Procedures;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using RaftKv.Client;
-using RaftKv.Scenarios.Operations;
+using RaftKv.Scenarios.Maintenance;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.Operations.OperatorLab;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
 namespace RaftKv.Scenarios.Sharding;
 

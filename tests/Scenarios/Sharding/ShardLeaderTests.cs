@@ -1,4 +1,4 @@
-using RaftKv.Scenarios.Operations;
+using RaftKv.Scenarios.Maintenance;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sharding;

@@ -1,6 +1,6 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sharding;

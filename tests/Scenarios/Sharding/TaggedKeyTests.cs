@@ -1,6 +1,6 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Operations;
+using RaftKv.Scenarios.Maintenance;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sharding;

@@ -1,10 +1,11 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Debugging;
 using RaftKv.Sim.Seeds;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Engine;
 
 public sealed class DebuggingTests
 {

@@ -1,3 +1,4 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Commands;
@@ -6,7 +7,7 @@ using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Engine;
 
 public sealed class MinimizerTests
 {

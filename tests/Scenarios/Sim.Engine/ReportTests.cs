@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Reports;
@@ -8,7 +9,7 @@ using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Engine;
 
 /// <summary>The content of a report, and its time limit.</summary>
 public sealed class ReportTests : IDisposable

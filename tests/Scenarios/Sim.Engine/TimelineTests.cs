@@ -1,6 +1,6 @@
 using System.Text;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Minimizing;
@@ -10,7 +10,7 @@ using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Engine;
 
 public sealed class TimelineTests
 {

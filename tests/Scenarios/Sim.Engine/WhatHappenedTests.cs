@@ -2,6 +2,7 @@ using System.Text.RegularExpressions;
 using RaftKv.Client;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Debugging;
@@ -12,7 +13,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Engine;
 
 /// <summary>Reduced schedules, reports and the debugger say what happened in a run.</summary>
 public sealed class WhatHappenedTests : IDisposable

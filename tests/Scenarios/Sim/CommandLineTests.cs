@@ -1,11 +1,13 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
+using SeedSweep = RaftKv.Sim.Commands.Sweep;
 
 namespace RaftKv.Scenarios.Sim;
 
@@ -75,7 +77,7 @@ public sealed class CommandLineTests
     public void A_report_that_cannot_be_written_does_not_hide_the_verdict()
     {
         using var output = new StringWriter();
-        var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
+        var empty = new SeedSweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
         var failed = empty with { Seeds = 1, Failed = 1 };
 
         var exitCode = SweepReport.Print(
@@ -88,7 +90,7 @@ public sealed class CommandLineTests
     [Fact]
     public void The_speed_of_slow_seeds_is_not_rounded_to_zero()
     {
-        var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
+        var empty = new SeedSweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
         var lines = SweepFigures.Of(empty with { Seeds = 5, CpuSeconds = 42 }, SituationDetail.Number);
         Assert.EndsWith("0.12 seeds per CPU-second", lines.Last(), StringComparison.Ordinal);
     }
@@ -96,7 +98,7 @@ public sealed class CommandLineTests
     [Fact]
     public void A_sweep_that_is_interrupted_finishes_its_seeds_and_reports_them()
     {
-        var sweep = new Sweep(Clusters.Runner, new SeedRange(1, 1_000_000), 1, TimeSpan.MaxValue);
+        var sweep = new SeedSweep(Clusters.Runner, new SeedRange(1, 1_000_000), 1, TimeSpan.MaxValue);
         sweep.Run(progress => progress.Stop());
         Assert.True(sweep.Result.IsInterrupted);
         Assert.Equal(SeedVerdict.Undecided, sweep.Result.Verdict);
@@ -155,7 +157,7 @@ public sealed class CommandLineTests
         world.Partition([node], [other]);
         world.Heal();
         world.Partition([node], [other]);
-        var empty = new Sweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
+        var empty = new SeedSweep(Clusters.Runner, new SeedRange(1, 1), 1, TimeSpan.MaxValue).Result;
 
         var lines = SweepFigures.Of(empty with { Faults = world.Scheduler.Faults.ByName() }, SituationDetail.Number);
 

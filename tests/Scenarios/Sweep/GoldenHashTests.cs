@@ -5,7 +5,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sweep;
 
 /// <summary>
 /// The recorded trace hashes of 32 seeds. They must be the same on every machine; otherwise a run depends on more than

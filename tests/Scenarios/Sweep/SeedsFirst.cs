@@ -1,9 +1,9 @@
 using Xunit;
 using Xunit.Abstractions;
 
-[assembly: TestCollectionOrderer("RaftKv.Scenarios.Seeds.SeedsFirst", "RaftKv.Scenarios")]
+[assembly: TestCollectionOrderer("RaftKv.Scenarios.Sweep.SeedsFirst", "RaftKv.Scenarios")]
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sweep;
 
 /// <summary>Starts the seeds before the other tests, because they find the most and take the longest.</summary>
 public sealed class SeedsFirst : ITestCollectionOrderer

@@ -1,12 +1,13 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Fixtures;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Seeds;
-using RaftKv.TestProgress;
 using Xunit;
+using SeedSweep = RaftKv.Sim.Commands.Sweep;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sweep;
 
 /// <summary>
 /// Runs thousands of seeds. <c>RAFTKV_SEEDS=A..B</c> selects others, for example a seed that failed on another machine.
@@ -24,7 +25,7 @@ public sealed class SweepTests
         var text = Environment.GetEnvironmentVariable("RAFTKV_SEEDS") ?? DefaultSeeds;
         Assert.True(SeedRange.TryParse(text, out var seeds), $"RAFTKV_SEEDS: '{text}' is not of the form A..B.");
 
-        var sweep = new Sweep(Clusters.Runner, seeds, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 10);
+        var sweep = new SeedSweep(Clusters.Runner, seeds, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 10);
         RunWithProgress(sweep);
 
         if (sweep.NotPassed is not [var first, ..])
@@ -46,7 +47,7 @@ public sealed class SweepTests
     }
 
     /// <summary>Writes lines for the logger in tests/Fixtures/Progress.</summary>
-    private static void RunWithProgress(Sweep sweep)
+    private static void RunWithProgress(SeedSweep sweep)
     {
         var reported = 0;
         sweep.Run(_ =>

@@ -1,9 +1,9 @@
 using System.Text.RegularExpressions;
 using RaftKv.HistoryChecker.Commands;
-using RaftKv.Scenarios.Sim;
+using RaftKv.SystemTests.Sim;
 using Xunit;
 
-namespace RaftKv.Scenarios.CheckerPages;
+namespace RaftKv.SystemTests.Checker;
 
 /// <summary>The page of <c>historychecker explain</c>, as a browser lays it out.</summary>
 public sealed partial class ExplanationPageTests(Browser browser) : IClassFixture<Browser>, IDisposable

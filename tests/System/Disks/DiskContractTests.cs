@@ -1,6 +1,7 @@
-using RaftKv.Scenarios.Faults;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Faults;
 
-namespace RaftKv.Scenarios.Disks;
+namespace RaftKv.SystemTests.Disks;
 
 /// <summary>Simulated and real disks fail in the same way, so results of the simulator hold for real disks.</summary>
 public sealed class DiskContractTests : IDisposable

@@ -2,11 +2,11 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Hosting.Disk;
 using RaftKv.Node.Http;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Faults;
-using RaftKv.Scenarios.Storage;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Faults;
 using Xunit;
 
-namespace RaftKv.Scenarios.Disks;
+namespace RaftKv.SystemTests.Disks;
 
 /// <summary>Disk faults that need real files and processes.</summary>
 public sealed class FileDiskFaultTests : IDisposable

@@ -3,9 +3,10 @@ using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Threading;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Faults;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Faults;
 
-namespace RaftKv.Scenarios.Disks;
+namespace RaftKv.SystemTests.Disks;
 
 /// <summary>Files in a directory, in a process that <see cref="FaultyProcess"/> has started.</summary>
 internal sealed class RealDiskWorld(string directory) : DiskWorld, IDisposable

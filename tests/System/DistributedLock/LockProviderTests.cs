@@ -2,10 +2,10 @@ using Medallion.Threading;
 using RaftKv.Client;
 using RaftKv.DistributedLock;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Etcd;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.DistributedLock;
+namespace RaftKv.SystemTests.DistributedLock;
 
 /// <summary>Checks what DistributedLock's own tests ask of every provider, with a real node.</summary>
 public sealed class LockProviderTests(EtcdNode node) : IClassFixture<EtcdNode>

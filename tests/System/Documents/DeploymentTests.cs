@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.SystemTests.Documents;
 
 /// <summary>The files in <c>deploy/</c>.</summary>
 public sealed partial class DeploymentTests

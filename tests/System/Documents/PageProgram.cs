@@ -2,7 +2,7 @@ using System.Diagnostics;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Hosting;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.SystemTests.Documents;
 
 /// <summary>
 /// A program from a page. It is compiled like the Program.cs of a new console project that references the packages of
@@ -68,7 +68,7 @@ internal sealed class PageProgram(string text) : IDisposable
             && (name.StartsWith("RaftKv", StringComparison.Ordinal)
                 || name.StartsWith("Microsoft.Extensions", StringComparison.Ordinal)
                 || name is "Google.Protobuf.dll" or "System.IO.Hashing.dll" or "DistributedLock.Core.dll")
-            && name is not "RaftKv.Scenarios.dll");
+            && name is not "RaftKv.Rigs.dll");
 
     private (int ExitCode, string Output) Run(params string[] arguments)
     {

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using RaftKv.Scenarios.Programs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Documents;
+namespace RaftKv.SystemTests.Documents;
 
 /// <summary>The samples do what the pages say.</summary>
 public sealed class SampleRunTests

@@ -11,7 +11,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>A client can leave at any moment, also while the server encodes a response for it.</summary>
 public sealed class AbortedCallTests

@@ -9,11 +9,11 @@ using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Node;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Users and roles of etcd, on a node with TLS, for both protocols.</summary>
 [Collection(nameof(EtcdProcesses))]

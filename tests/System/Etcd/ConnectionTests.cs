@@ -4,10 +4,10 @@ using System.Text;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Hosting.Sockets;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>The etcd port with many clients, with too many, and with silent ones.</summary>
 [Collection(nameof(EtcdProcesses))]

@@ -1,8 +1,9 @@
 using RaftKv.Etcd.Protocol;
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Three nodes in this process, on loopback, each with a client of its etcd API. A fourth can join.</summary>
 internal sealed class EtcdCluster : IAsyncDisposable

@@ -2,11 +2,12 @@ using System.Net.Sockets;
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Node;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Real processes of <c>raftkv etcd</c>.</summary>
 [Collection(nameof(EtcdProcesses))]

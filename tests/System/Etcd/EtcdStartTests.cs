@@ -4,11 +4,12 @@ using System.Text.Json.Nodes;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Node.Commands;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>The less common ways to start a real process of <c>raftkv etcd</c>, and the end of a member.</summary>
 [Collection(nameof(EtcdProcesses))]

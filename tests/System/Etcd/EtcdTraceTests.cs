@@ -1,10 +1,11 @@
 using System.Diagnostics;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>A real member with the etcd API, and its collector of traces.</summary>
 [Collection(nameof(EtcdProcesses))]

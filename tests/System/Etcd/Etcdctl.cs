@@ -1,7 +1,7 @@
 using System.Diagnostics;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>A command of the real <c>etcdctl</c>.</summary>
 internal sealed class Etcdctl : IDisposable

@@ -2,11 +2,11 @@ using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
 using RaftKv.Node.Commands;
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>The real <c>etcdctl</c> against three processes.</summary>
 [Collection(nameof(EtcdProcesses))]

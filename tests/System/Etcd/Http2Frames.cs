@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Text;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Frames of HTTP/2, for a client that does what no library would.</summary>
 internal static class Http2Frames

@@ -4,9 +4,10 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
 {

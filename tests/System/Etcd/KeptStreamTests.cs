@@ -11,9 +11,9 @@ using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
 using RaftKv.Etcd.Connections;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.Http2Frames;
+using static RaftKv.SystemTests.Etcd.Http2Frames;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>
 /// <see cref="BlockPool"/> and <see cref="ConnectionStreams"/> assume what Kestrel keeps of a call, and for how long.

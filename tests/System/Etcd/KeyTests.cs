@@ -1,12 +1,12 @@
 using System.Text;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 using SortOrder = RaftKv.Etcd.Protocol.RangeRequest.Types.SortOrder;
 using SortTarget = RaftKv.Etcd.Protocol.RangeRequest.Types.SortTarget;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Behaviour that etcd's clients rely on and <c>etcdctl</c> does not show.</summary>
 public sealed class KeyTests(EtcdNode node) : IClassFixture<EtcdNode>

@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Results that are larger than a message between members.</summary>
 public sealed class LargeResultTests

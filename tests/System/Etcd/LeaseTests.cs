@@ -1,8 +1,8 @@
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 public sealed class LeaseTests(EtcdNode node) : IClassFixture<EtcdNode>
 {

@@ -1,9 +1,10 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>The API has etcd's limits unless an operator has set others. Those of a Clerk stay as they are.</summary>
 public sealed class LimitTests(EtcdNode node) : IClassFixture<EtcdNode>

@@ -1,8 +1,9 @@
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Locks and elections as services, which <c>etcdctl</c> does not use.</summary>
 public sealed class LockTests(EtcdNode node) : IClassFixture<EtcdNode>

@@ -1,9 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>What clients see when their member loses its leader, and when members come and go.</summary>
 public sealed class MemberTests

@@ -1,9 +1,9 @@
 using System.Globalization;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>The metrics that etcd's published alerts use, on a cluster of three nodes.</summary>
 public sealed class MetricsTests

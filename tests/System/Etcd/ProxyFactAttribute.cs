@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>A test that needs a proxy and <c>etcdctl</c>; skipped where one of them is not installed.</summary>
 [AttributeUsage(AttributeTargets.Method)]

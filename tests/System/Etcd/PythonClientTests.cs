@@ -1,8 +1,8 @@
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Node;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Python's client <c>etcd3</c>, as Debian ships it, with a real member.</summary>
 [Collection(nameof(EtcdProcesses))]

@@ -1,10 +1,11 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 using SortOrder = RaftKv.Etcd.Protocol.RangeRequest.Types.SortOrder;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>Ranges that take more than one page of the store.</summary>
 public sealed class RangeTests(EtcdNode node) : IClassFixture<EtcdNode>

@@ -1,9 +1,9 @@
 using System.Net;
 using RaftKv.Node.Commands;
-using RaftKv.Scenarios.Node;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>A real process of <c>raftkv etcd</c> says what has happened to its directory.</summary>
 [Collection(nameof(EtcdProcesses))]

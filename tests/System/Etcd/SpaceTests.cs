@@ -3,10 +3,11 @@ using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 using ServingStatus = RaftKv.Etcd.Protocol.HealthCheckResponse.Types.ServingStatus;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>The options of history, the quota and the alarms of a real node.</summary>
 public sealed class SpaceTests

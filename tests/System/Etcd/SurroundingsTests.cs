@@ -7,10 +7,11 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>A real member among other software: proxies, collectors of logs, and a company's certificates.</summary>
 [Collection(nameof(EtcdProcesses))]

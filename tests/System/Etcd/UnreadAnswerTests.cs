@@ -4,11 +4,12 @@ using System.Net.Sockets;
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
-using static RaftKv.Scenarios.Etcd.Http2Frames;
+using static RaftKv.Rigs.EtcdNode;
+using static RaftKv.SystemTests.Etcd.Http2Frames;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>
 /// A call stays in the account while Kestrel keeps its response. The node learns of the departure from the return of a

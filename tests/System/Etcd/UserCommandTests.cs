@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Node;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary><c>raftkv client</c> manages users and roles through the etcd API of a real node.</summary>
 [Collection(nameof(EtcdProcesses))]

@@ -1,10 +1,11 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 using PermissionType = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 public sealed class UserTests(EtcdNode node) : IClassFixture<EtcdNode>
 {

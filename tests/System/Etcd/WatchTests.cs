@@ -1,8 +1,9 @@
 using RaftKv.Etcd.Protocol;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 public sealed class WatchTests(EtcdNode node) : IClassFixture<EtcdNode>
 {

@@ -1,9 +1,9 @@
 using System.Net.Sockets;
 using RaftKv.Etcd.Calls;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.SystemTests.Etcd;
 
 /// <summary>A flushed response has left the account of memory, so little of it may stay in the heap.</summary>
 public sealed class WriteBufferTests

@@ -11,7 +11,7 @@ using RaftKv.Client;
 using RaftKv.Diagnostics;
 using Xunit;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>
 /// Each of the <see cref="EntryPoints"/> in each situation that a real host has and the sweep has not. A call ends,

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using RaftKv.DistributedLock;
 using RaftKv.Extensions;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>A client keeps its deadlines while its program blocks every thread of the pool.</summary>
 [Collection(nameof(BusyPoolGroup))]

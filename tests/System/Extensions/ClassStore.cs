@@ -7,7 +7,7 @@ using RaftKv.Client;
 using RaftKv.Extensions;
 using Xunit;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>A real host with the only server of a class. It also has keys and locks.</summary>
 public sealed class ClassStore : IAsyncLifetime, IDisposable

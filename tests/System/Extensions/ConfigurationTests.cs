@@ -4,11 +4,10 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Time.Testing;
 using RaftKv.Client;
 using RaftKv.Extensions;
-using RaftKv.Scenarios.Node;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>The configuration provider, with a real node.</summary>
 public sealed class ConfigurationTests(LocalNode node) : IClassFixture<LocalNode>

@@ -6,10 +6,10 @@ using RaftKv.DistributedLock;
 using RaftKv.Extensions;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>One program runs before and after the steps of docs/operate/shard-conversion.md, on real nodes.</summary>
 [Collection(nameof(RealProcesses))]

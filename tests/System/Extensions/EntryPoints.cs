@@ -8,7 +8,7 @@ using RaftKv.DistributedLock;
 using RaftKv.Extensions;
 using RaftKv.KeyValue;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>One use of the client's packages.</summary>
 internal delegate Task EntryPoint(UserProgram program, CancellationToken token);

@@ -6,10 +6,10 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Extensions;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>Programs with <c>AddRaftKv</c>, and a real node.</summary>
 public sealed class ServiceTests(LocalNode node) : IClassFixture<LocalNode>

@@ -10,7 +10,7 @@ using Microsoft.Extensions.Time.Testing;
 using RaftKv.Client;
 using RaftKv.Extensions;
 
-namespace RaftKv.Scenarios.Extensions;
+namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>A real host that uses a store: its settings, a Clerk, a cache, a health check and perhaps a job.</summary>
 internal sealed class UserProgram : IDisposable

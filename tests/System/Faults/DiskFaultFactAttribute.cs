@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace RaftKv.Scenarios.Faults;
+namespace RaftKv.SystemTests.Faults;
 
 /// <summary>A test that needs <see cref="DiskFaultLibrary"/>; skipped where that cannot be used.</summary>
 [AttributeUsage(AttributeTargets.Method)]

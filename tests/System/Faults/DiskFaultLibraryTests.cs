@@ -1,7 +1,7 @@
 using System.Runtime.InteropServices;
 using Xunit;
 
-namespace RaftKv.Scenarios.Faults;
+namespace RaftKv.SystemTests.Faults;
 
 /// <summary>The library intercepts the disk calls of .NET, and those that a program makes to libc itself.</summary>
 public sealed partial class DiskFaultLibraryTests : IDisposable

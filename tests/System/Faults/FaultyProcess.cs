@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Reflection;
 using Xunit;
 
-namespace RaftKv.Scenarios.Faults;
+namespace RaftKv.SystemTests.Faults;
 
 /// <summary>Runs a part of a test in a process of its own, in which disk calls can fail.</summary>
 internal static class FaultyProcess

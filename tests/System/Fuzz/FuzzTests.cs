@@ -2,7 +2,7 @@ using RaftKv.Fuzz;
 using RaftKv.Fuzz.Targets;
 using Xunit;
 
-namespace RaftKv.Scenarios.Fuzz;
+namespace RaftKv.SystemTests.Fuzz;
 
 public sealed class FuzzTests
 {

@@ -2,10 +2,10 @@ using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using System.Text.Json.Nodes;
-using RaftKv.Scenarios.Node;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Kubernetes;
+namespace RaftKv.SystemTests.Kubernetes;
 
 /// <summary>
 /// Kubernetes' API server, controllers and scheduler on loopback, with RaftKv as their etcd. Every program gets the

@@ -1,8 +1,8 @@
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Kubernetes;
+namespace RaftKv.SystemTests.Kubernetes;
 
 /// <summary>The script <c>rollout</c> with an API server whose URL has a path. A function plays kubectl.</summary>
 public sealed class GatewayTests

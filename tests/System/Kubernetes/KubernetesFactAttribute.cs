@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace RaftKv.Scenarios.Kubernetes;
+namespace RaftKv.SystemTests.Kubernetes;
 
 /// <summary>A test that is skipped without the programs of a <see cref="ControlPlane"/>.</summary>
 [AttributeUsage(AttributeTargets.Method)]

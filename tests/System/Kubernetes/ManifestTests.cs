@@ -1,7 +1,7 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Kubernetes;
+namespace RaftKv.SystemTests.Kubernetes;
 
 /// <summary>Both StatefulSets and <c>deploy/kubernetes/rollout</c>, under Kubernetes' real controllers.</summary>
 public sealed class ManifestTests

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.Json.Nodes;
 using Xunit;
 
-namespace RaftKv.Scenarios.Kubernetes;
+namespace RaftKv.SystemTests.Kubernetes;
 
 /// <summary>
 /// Reports the three pods of a namespace as their kubelets would, but runs no container. A pod runs unless its image

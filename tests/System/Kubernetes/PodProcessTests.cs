@@ -5,11 +5,12 @@ using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Documents;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Kubernetes;
+namespace RaftKv.SystemTests.Kubernetes;
 
 /// <summary>The real programs, with the probes and addresses that their manifests give them.</summary>
 public sealed partial class PodProcessTests

@@ -1,10 +1,11 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftKv.Hosting.Sockets;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Network;
+namespace RaftKv.SystemTests.Network;
 
 /// <summary>Names with several addresses, and slow name servers. The test answers the look-ups.</summary>
 public sealed class NameTests : IDisposable

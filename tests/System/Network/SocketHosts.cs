@@ -4,11 +4,11 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Network;
+namespace RaftKv.SystemTests.Network;
 
 public sealed class RealNetworkTests() : NetworkContract(new SocketHosts())
 {

@@ -1,7 +1,7 @@
 using System.Net.Sockets;
 using Xunit;
 
-namespace RaftKv.Scenarios.Network;
+namespace RaftKv.SystemTests.Network;
 
 /// <summary>A test that needs Linux's repair mode of sockets; skipped without the privilege for it.</summary>
 [AttributeUsage(AttributeTargets.Method)]

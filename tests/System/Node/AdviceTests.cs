@@ -1,8 +1,9 @@
 using System.Text.Json;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The commands' advice after plausible mistakes. An operator who follows it must lose nothing.</summary>
 [Collection(nameof(RealProcesses))]

@@ -1,9 +1,10 @@
 using RaftKv.Client;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The steps of docs/operate/backups.md: back up a running cluster, and found a new one from it.</summary>
 [Collection(nameof(RealProcesses))]

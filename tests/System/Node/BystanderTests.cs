@@ -1,7 +1,7 @@
 using RaftKv.Torture.Loads;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>How the generated loads judge their bystanders.</summary>
 public sealed class BystanderTests

@@ -6,7 +6,7 @@ using RaftKv.Node.Startup;
 using RaftKv.Rpc;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Which files the commands replace, and which new certificates a running node takes.</summary>
 public sealed class CertificateChangeTests : IDisposable

@@ -1,9 +1,10 @@
 using System.Text.Json.Nodes;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary><c>watch</c>, <c>lease</c>, <c>lock</c> and <c>--json</c>, against one real node.</summary>
 [Collection(nameof(RealProcesses))]

@@ -1,8 +1,9 @@
 using System.Net.Sockets;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 [Collection(nameof(SharedEnvironment))]
 public sealed class CommandLineTests

@@ -3,7 +3,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using RaftKv.Rpc;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Certificates with intermediate CAs, as companies have them. Each is known by a short name.</summary>
 internal sealed class CompanyCertificates : IDisposable

@@ -2,10 +2,10 @@ using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Etcd;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The commands that make and replace a data directory, with a node in this process.</summary>
 [Collection(nameof(RealProcesses))]

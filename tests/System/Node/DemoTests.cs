@@ -1,11 +1,11 @@
 using System.Text;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rpc;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 public sealed class DemoTests : IDisposable
 {

@@ -1,9 +1,10 @@
 using System.Runtime.InteropServices;
 using RaftKv.Client;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>
 /// A process that cannot open more files. If the node did not stop by itself, the runtime would crash or hang.

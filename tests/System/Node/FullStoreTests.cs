@@ -2,7 +2,7 @@ using RaftKv.Client;
 using RaftKv.Node.Startup;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A real node that has reached its quota.</summary>
 public sealed class FullStoreTests : IDisposable

@@ -1,8 +1,9 @@
 using System.Text.RegularExpressions;
-using RaftKv.Scenarios.Faults;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Faults;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Real nodes, one of them with an fsync that never returns.</summary>
 [Collection(nameof(RealProcesses))]

@@ -1,11 +1,11 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rpc;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Real sockets try to exhaust a server, while a normal client must be served.</summary>
 public sealed class HostileClientTests : IDisposable

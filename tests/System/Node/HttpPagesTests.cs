@@ -6,7 +6,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Node.Http;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Valid and invalid requests to the HTTP port.</summary>
 public sealed class HttpPagesTests : IAsyncLifetime

@@ -6,10 +6,10 @@ using Microsoft.AspNetCore.Server.Kestrel.Core;
 using Microsoft.AspNetCore.Server.Kestrel.Https;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Sockets;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Kestrel uses the certificates of the node, and new ones without a restart.</summary>
 public sealed class KestrelTlsTests

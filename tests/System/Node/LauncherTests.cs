@@ -6,9 +6,10 @@ using System.Text.RegularExpressions;
 using RaftKv.Linearizability;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 [Collection(nameof(RealProcesses))]
 public sealed class LauncherTests : IDisposable
@@ -367,7 +368,7 @@ public sealed class LauncherTests : IDisposable
         Assert.Contains("writes, with a read after each; the longest wait was", demo.Output, StringComparison.Ordinal);
         await using var content = File.OpenRead(history);
         var recorded = HistoryReader.Read(content, history);
-        Assert.Equal(Verdict.Linearizable, Checker.Check(recorded.Model, recorded.Operations).Verdict);
+        Assert.Equal(Verdict.Linearizable, Linearizability.Checker.Check(recorded.Model, recorded.Operations).Verdict);
         Assert.InRange(recorded.Operations.Count, 2 * (before + 3), int.MaxValue);
     }
 

@@ -1,9 +1,9 @@
-using RaftKv.Scenarios.Etcd;
+using RaftKv.SystemTests.Etcd;
 using RaftKv.Torture;
 using RaftKv.Torture.Loads;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The loads that are generated from the table of methods. Torture can run all of them.</summary>
 [Collection(nameof(EtcdProcesses))]

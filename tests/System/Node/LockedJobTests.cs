@@ -1,7 +1,8 @@
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>
 /// What remains of the job of <c>client lock</c> when the lock is gone. Waiting for the holder also waits for the end

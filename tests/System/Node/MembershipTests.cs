@@ -1,7 +1,8 @@
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 [Collection(nameof(RealProcesses))]
 public sealed class MembershipTests : IDisposable

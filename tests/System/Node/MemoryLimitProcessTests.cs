@@ -1,12 +1,12 @@
 using System.Collections.Concurrent;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Etcd;
+using RaftKv.SystemTests.Etcd;
 using RaftKv.Torture;
 using RaftKv.Torture.Soak;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Real members with little memory.</summary>
 [Collection(nameof(EtcdProcesses))]

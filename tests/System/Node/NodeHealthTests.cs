@@ -1,9 +1,10 @@
 using System.Net.Sockets;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The ports of a real node and <c>client status</c> report the same faults.</summary>
 [Collection(nameof(RealProcesses))]

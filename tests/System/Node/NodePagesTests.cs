@@ -7,12 +7,12 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Node.Http;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The HTTP pages of a node.</summary>
 public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable

@@ -1,7 +1,8 @@
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The client in a shell's pipeline, whose reader ends after the first line.</summary>
 [Collection(nameof(RealProcesses))]

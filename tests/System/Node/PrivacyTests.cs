@@ -1,8 +1,9 @@
 using System.Globalization;
 using System.Runtime.Versioning;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 [Collection(nameof(RealProcesses))]
 public sealed class PrivacyTests : IDisposable

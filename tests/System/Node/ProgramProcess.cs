@@ -4,7 +4,7 @@ using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A process of the program, started like a user would.</summary>
 internal sealed partial class ProgramProcess : IDisposable

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A program in a terminal of 100 columns, which util-linux's <c>script</c> provides.</summary>
 internal sealed partial class PseudoTerminal : IDisposable

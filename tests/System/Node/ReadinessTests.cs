@@ -1,7 +1,8 @@
-using RaftKv.Scenarios.Faults;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Faults;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Each node reports whether writes work. The tests use real processes.</summary>
 [Collection(nameof(RealProcesses))]

@@ -1,9 +1,11 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
+using RaftKv.Rigs;
+using RaftKv.Torture.Processes;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 [Collection(nameof(RealProcesses))]
 public sealed class RealProcessTests : IDisposable
@@ -73,7 +75,7 @@ public sealed class RealProcessTests : IDisposable
         await Task.WhenAll(work);
         Array.ForEach(clients, client => client.Dispose());
         var operations = history.Operations;
-        Assert.Equal(Verdict.Linearizable, Checker.Check(new KvModel(), operations).Verdict);
+        Assert.Equal(Verdict.Linearizable, Linearizability.Checker.Check(new KvModel(), operations).Verdict);
         Assert.True(operations.Count(operation => operation.Outcome.IsKnown) > 100 * LeaderKills);
     }
 

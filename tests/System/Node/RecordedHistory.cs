@@ -2,7 +2,7 @@ using RaftKv.Client;
 using RaftKv.Linearizability;
 using RaftKv.Node.Commands;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The history of several Clerks, with the times of one clock.</summary>
 internal sealed class RecordedHistory

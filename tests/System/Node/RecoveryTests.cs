@@ -1,10 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 [Collection(nameof(RealProcesses))]
 public sealed class RecoveryTests : IDisposable

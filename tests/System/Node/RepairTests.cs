@@ -1,7 +1,8 @@
 using RaftKv.Client;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A node with damaged data repairs itself from the other members.</summary>
 [Collection(nameof(RealProcesses))]

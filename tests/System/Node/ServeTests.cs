@@ -2,10 +2,10 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using RaftKv.Node.Commands;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 [Collection(nameof(RealProcesses))]
 public sealed class ServeTests : IDisposable

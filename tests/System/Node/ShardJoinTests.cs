@@ -1,7 +1,7 @@
 using RaftKv.Node.Commands;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary><c>shards join</c> checks the new node before it changes the map.</summary>
 public sealed class ShardJoinTests : IDisposable

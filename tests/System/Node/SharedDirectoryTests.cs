@@ -1,7 +1,8 @@
 using System.Runtime.Versioning;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>An operator works in the data directory of a node.</summary>
 [Collection(nameof(RealProcesses))]

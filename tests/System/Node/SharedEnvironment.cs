@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Tests that set variables of this process run alone, because the nodes of others would read them.</summary>
 [CollectionDefinition(nameof(SharedEnvironment), DisableParallelization = true)]

@@ -5,10 +5,10 @@ using RaftKv.Hosting;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rpc;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A loop with a socket network on it.</summary>
 internal sealed class SocketHost : IDisposable

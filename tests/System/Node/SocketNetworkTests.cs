@@ -3,10 +3,10 @@ using System.Net.Sockets;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Hosting.Threading;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 public sealed class SocketNetworkTests : IDisposable
 {

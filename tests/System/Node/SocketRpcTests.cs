@@ -3,11 +3,11 @@ using System.Net.Sockets;
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rpc;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 public sealed class SocketRpcTests : IDisposable
 {

@@ -1,8 +1,8 @@
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Sim;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Sim;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Takes the picture of the status page for <c>docs/operate/monitoring.md</c>, on request.</summary>
 [Collection(nameof(RealProcesses))]

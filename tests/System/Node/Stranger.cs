@@ -5,7 +5,7 @@ using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Wire;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A real socket that can break the protocol in any way.</summary>
 internal sealed class Stranger : IDisposable

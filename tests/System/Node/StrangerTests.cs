@@ -1,10 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Attacks by an unknown client that once stopped a real node.</summary>
 [Collection(nameof(RealProcesses))]

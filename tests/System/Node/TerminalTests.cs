@@ -1,10 +1,10 @@
 using System.Diagnostics;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>The programs at a terminal: bars, colours, the live table of a cluster, and completion.</summary>
 [Collection(nameof(RealProcesses))]

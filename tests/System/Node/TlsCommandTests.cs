@@ -1,8 +1,9 @@
 using System.Globalization;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>TLS from the command line, with real processes.</summary>
 [Collection(nameof(RealProcesses))]

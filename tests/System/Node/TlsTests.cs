@@ -5,11 +5,11 @@ using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rpc;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A node that uses TLS talks to some peers and refuses others, on real sockets.</summary>
 public sealed class TlsTests : IDisposable

@@ -1,7 +1,7 @@
 using System.Net;
 using Google.Protobuf;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A collector of traces, which speaks OTLP over HTTP.</summary>
 internal sealed class TraceCollector : IDisposable

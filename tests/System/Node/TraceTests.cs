@@ -1,7 +1,8 @@
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>A trace shows the way of a write from the client to the disks of all members.</summary>
 [Collection(nameof(SharedEnvironment))]

@@ -7,7 +7,7 @@ using RaftKv.Hosting.Sockets;
 using RaftKv.Rpc;
 using Xunit;
 
-namespace RaftKv.Scenarios.Node;
+namespace RaftKv.SystemTests.Node;
 
 /// <summary>Among intermediate CAs of one root, the nearest issuer in a CA file decides who a peer is.</summary>
 public sealed class TrustAnchorTests : IDisposable

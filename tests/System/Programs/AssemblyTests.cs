@@ -1,11 +1,12 @@
 using Mono.Cecil;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A program gets the assemblies that the real host would give it, and all of its own are rewritten.</summary>
 public sealed class AssemblyTests

@@ -3,7 +3,7 @@ using RaftKv.Sim.Programs;
 using Xunit;
 using Xunit.Abstractions;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>
 /// Demands that the default faults find a bug within 30 seeds, and that the fixed program passes.

@@ -2,12 +2,13 @@ using System.Collections;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>The framework calls no code of another process, whether that process lives or is dead.</summary>
 public sealed partial class CallbackTests(SharedWorkers workers) : IClassFixture<SharedWorkers>

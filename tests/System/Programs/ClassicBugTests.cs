@@ -1,10 +1,11 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using Xunit;
 using Xunit.Abstractions;
-using static RaftKv.Scenarios.Programs.SmallSystems;
+using static RaftKv.SystemTests.Programs.SmallSystems;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A <see cref="BugSearch"/> finds each classic bug. <see cref="ShopTests"/> has three more.</summary>
 [Collection(nameof(SmallSystemsGroup))]

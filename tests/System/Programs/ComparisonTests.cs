@@ -1,12 +1,12 @@
 using System.Diagnostics;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
 using Xunit;
-using static RaftKv.Scenarios.Programs.SmallSystems;
+using static RaftKv.SystemTests.Programs.SmallSystems;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>
 /// Generated calls have the same results in the simulator, without faults, as on this machine and its real servers.

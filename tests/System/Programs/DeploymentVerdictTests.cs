@@ -1,12 +1,12 @@
-using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>Outages fail a deployment, and nothing else does. The program is <c>Notes.cs</c>.</summary>
 [Trait("Length", "long")]

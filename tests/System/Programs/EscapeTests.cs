@@ -1,12 +1,13 @@
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A program changes no real file and reaches no real address. Each refusal names its cause.</summary>
 public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
@@ -95,7 +96,7 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
         var mark = $"{Guid.NewGuid()}";
         using (var parent = Process.Start(new ProcessStartInfo("dotnet",
         [
-            Documents.Repository.ProgramOf("RaftKv.Sim"), "run", Options("yields", "").Program!, "--trace",
+            Repository.ProgramOf("RaftKv.Sim"), "run", Options("yields", "").Program!, "--trace",
             "--args", $"yields 1 1 {mark}", "--seeds", "1..1", "--faults", "none",
         ])
         {

@@ -1,12 +1,13 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
-using static RaftKv.Scenarios.Programs.SmallSystems;
+using static RaftKv.SystemTests.Programs.SmallSystems;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>The behaviour of Linux and of the servers that needs faults or time, which a comparison lacks.</summary>
 [Collection(nameof(SmallSystemsGroup))]

@@ -1,12 +1,13 @@
 using System.ComponentModel;
 using System.Diagnostics;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A terminal sends Ctrl+C to the simulator and to all its workers.</summary>
 public sealed class InterruptTests

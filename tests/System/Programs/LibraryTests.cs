@@ -1,12 +1,13 @@
 using System.Diagnostics;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Timelines;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>Simulated programs use TLS, SQLite and assertions.</summary>
 public sealed class LibraryTests(SharedWorkers workers) : IClassFixture<SharedWorkers>

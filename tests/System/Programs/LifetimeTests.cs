@@ -1,9 +1,10 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>How a simulated process ends, and what it leaves to the next one.</summary>
 public sealed class LifetimeTests(SharedWorkers workers) : IClassFixture<SharedWorkers>

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
@@ -6,7 +7,7 @@ using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A program finds a plausible machine, which is the same in each run.</summary>
 public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWorkers>
@@ -117,7 +118,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
 
         var saved = ScheduleFile.Read(directory.File("seed.json"), ClusterScenario.Instance).Programs!;
         var released = ScheduleFile.Read(
-            Releases.ReleasedSimulator.PathOf("program.json"), ClusterScenario.Instance).Programs!;
+            ReleasedSimulator.PathOf("program.json"), ClusterScenario.Instance).Programs!;
 
         Assert.StartsWith("2026-12-31T12:00:00", result.Trace.First(line => line.Kind == TraceKind.Output).Text);
         Assert.Equal((ProgramOptions.DefaultDate, false), (saved.Date, saved.HasFirstRules));

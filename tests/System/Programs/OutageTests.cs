@@ -2,7 +2,7 @@ using System.Data.Common;
 using RaftKv.Sim.Programs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>Which errors of a database may end a program's start without failing the seed.</summary>
 public sealed class OutageTests

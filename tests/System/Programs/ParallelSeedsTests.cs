@@ -2,7 +2,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A <see cref="ProgramTest"/> spreads its seeds over workers, which are real threads.</summary>
 public sealed class ParallelSeedsTests

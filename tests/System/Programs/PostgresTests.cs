@@ -1,11 +1,12 @@
 using System.Diagnostics;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>The programs of <c>tests/Fixtures/Databases</c> use a real PostgreSQL server in lock-step.</summary>
 public sealed class PostgresTests

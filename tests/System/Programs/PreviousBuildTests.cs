@@ -1,12 +1,13 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A service that starts on its previous build. The program is <c>LibraryPrograms/Deployed.cs</c>.</summary>
 public sealed class PreviousBuildTests(SharedWorkers workers) : IClassFixture<SharedWorkers>

@@ -1,11 +1,11 @@
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Releases;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Seeds;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>Compiled programs in the samples of <see cref="ReleasedSimulator"/>.</summary>
 public sealed class ProgramReleaseTests

@@ -1,13 +1,14 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Runtime;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.World;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>Compiled programs in ordinary C# run in the simulator, with their threads, sockets and files.</summary>
 public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWorkers>

@@ -1,9 +1,9 @@
-using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>The deployments of <c>samples/Deployment</c> have the verdicts that the guide shows.</summary>
 [Trait("Length", "long")]

@@ -1,10 +1,11 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 using Xunit.Abstractions;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A <see cref="BugSearch"/> finds the storm of <c>samples/RetryStorm</c>.</summary>
 public sealed class RetryStormTests(SharedWorkers workers, ITestOutputHelper output) : IClassFixture<SharedWorkers>

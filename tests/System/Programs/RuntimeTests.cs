@@ -1,10 +1,11 @@
 using System.Runtime.InteropServices;
 using Mono.Cecil;
+using RaftKv.Rigs;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>The simulator can patch the installed runtime, and implements every call that the patches need.</summary>
 public sealed class RuntimeTests

@@ -1,9 +1,10 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>Services by name, with Redis and RaftKv. <c>tests/Fixtures/Databases</c> has the programs.</summary>
 public sealed class ServiceTests

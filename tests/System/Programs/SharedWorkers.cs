@@ -2,7 +2,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>
 /// Gives tests that run one after another the same worker for the same programs and databases. A new worker compiles

@@ -1,9 +1,10 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim.Programs;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 using Xunit.Abstractions;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A <see cref="BugSearch"/> finds each bug of <c>samples/Shop</c>.</summary>
 [Trait("Length", "long")]

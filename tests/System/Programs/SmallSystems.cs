@@ -1,10 +1,10 @@
-using RaftKv.Scenarios.Documents;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>Puts systems together from the programs in <c>tests/Fixtures/Systems</c>.</summary>
 internal static class SmallSystems

@@ -1,7 +1,8 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>After a signal, a command does not wait for the CPU limit of a stuck seed.</summary>
 public sealed class StuckAfterSignalTests

@@ -1,13 +1,14 @@
 using System.Diagnostics;
 using System.Reflection;
 using Mono.Cecil;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>The programs in <c>tests/Fixtures/Threads</c> get the verdicts of a real machine.</summary>
 public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWorkers>

@@ -1,3 +1,4 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
@@ -5,7 +6,7 @@ using RaftKv.Sim.Runtime;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Programs;
+namespace RaftKv.SystemTests.Programs;
 
 /// <summary>A seed fails for what would wake an engineer on call, and for nothing else.</summary>
 public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWorkers>

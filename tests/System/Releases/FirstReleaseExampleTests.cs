@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using RaftKv.Client;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Releases;
+namespace RaftKv.SystemTests.Releases;
 
 /// <summary>The 12 programs on the pages of 34dd2e9 compile and run with today's packages.</summary>
 public sealed class FirstReleaseExampleTests(FirstReleaseExamples examples, LocalNode node)

@@ -1,9 +1,10 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Documents;
 using Xunit;
 
-namespace RaftKv.Scenarios.Releases;
+namespace RaftKv.SystemTests.Releases;
 
 /// <summary>
 /// The programs on the pages of 34dd2e9, compiled together so that the compiler starts once. Each gets a namespace and
@@ -34,7 +35,7 @@ public sealed partial class FirstReleaseExamples : IDisposable
     /// <param name="arguments">Its arguments.</param>
     public Process Start(string name, string address = "", int port = 0, params string[] arguments)
     {
-        var configuration = Path.Combine(AppContext.BaseDirectory, "RaftKv.Scenarios.runtimeconfig.json");
+        var configuration = Path.Combine(AppContext.BaseDirectory, "RaftKv.SystemTests.runtimeconfig.json");
         var directory = Directory.CreateDirectory(Path.Combine(Path.GetDirectoryName(_program.Assembly)!, name));
         return Process.Start(
             new ProcessStartInfo(

@@ -1,7 +1,8 @@
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Releases;
+namespace RaftKv.SystemTests.Releases;
 
 /// <summary><c>recover</c> on the directories of a cluster that 34dd2e9 wrote.</summary>
 public sealed class FirstReleaseRecoveryTests : IDisposable

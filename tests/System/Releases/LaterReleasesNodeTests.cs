@@ -5,13 +5,14 @@ using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using RaftKv.Server;
+using RaftKv.SystemTests.Documents;
+using RaftKv.SystemTests.Node;
 using Samples;
 using Xunit;
 
-namespace RaftKv.Scenarios.Releases;
+namespace RaftKv.SystemTests.Releases;
 
 /// <summary>Real nodes start on the directories and backups that the releases since fdd79b6 wrote.</summary>
 public sealed class LaterReleasesNodeTests : IDisposable

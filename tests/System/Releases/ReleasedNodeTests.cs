@@ -2,10 +2,11 @@ using System.Net;
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftKv.Client;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Releases;
+namespace RaftKv.SystemTests.Releases;
 
 /// <summary><c>serve</c> starts with the settings file and the directory of a released node.</summary>
 public sealed class ReleasedNodeTests : IDisposable

@@ -2,12 +2,12 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.SystemTests.Seeds;
 
 /// <summary>
 /// A seed has the same events and the same trace in every culture. The programs run with invariant globalization, where

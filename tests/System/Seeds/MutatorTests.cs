@@ -3,7 +3,7 @@ using Microsoft.CodeAnalysis.CSharp.Syntax;
 using RaftKv.Mutation;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.SystemTests.Seeds;
 
 /// <summary>The tool behind the mutation score.</summary>
 public sealed class MutatorTests

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Text.Json;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.SystemTests.Seeds;
 
 /// <summary>The digest of a sweep does not depend on the process.</summary>
 public sealed class ProcessDeterminismTests

@@ -1,12 +1,12 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
 using Xunit.Abstractions;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.SystemTests.Seeds;
 
 /// <summary>
 /// The settings of seeds that found a rare bug. Each test runs them with other delays until the situation of that bug

@@ -1,7 +1,7 @@
 using PuppeteerSharp;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim;
 
 /// <summary>An installed Chromium without a window. It starts with the first page.</summary>
 public sealed class Browser : IAsyncLifetime

@@ -1,12 +1,13 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
 using PuppeteerSharp;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Timelines;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim;
 
 /// <summary>The page of a run, in a real browser.</summary>
 public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDisposable

@@ -1,10 +1,11 @@
 using System.Xml.Linq;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Reports;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim;
 
 public sealed class CauseTests
 {

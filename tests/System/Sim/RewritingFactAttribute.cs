@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim;
 
 /// <summary>A test that takes a picture of the manual again. It runs only on request.</summary>
 [AttributeUsage(AttributeTargets.Method)]

@@ -1,8 +1,7 @@
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim;
 
 /// <summary>A sweep starts itself again with other settings of the runtime.</summary>
 public sealed class SweepRuntimeTests

@@ -1,12 +1,13 @@
 using System.Collections.Concurrent;
 using RaftKv.Classes;
 using RaftKv.Client;
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Documents;
+using RaftKv.SystemTests.Node;
 using Samples;
 using Xunit;
 
-namespace RaftKv.Scenarios.Classes;
+namespace RaftKv.SystemTests.StateMachines;
 
 /// <summary>The booking sample as real processes, with the operator's commands of <c>raftkv</c>.</summary>
 [Collection(nameof(RealProcesses))]

@@ -13,10 +13,11 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
 using RaftKv.Maintenance;
-using RaftKv.Scenarios.Node;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Classes;
+namespace RaftKv.SystemTests.StateMachines;
 
 /// <summary>Hosts with <c>AddReplicated</c> in this process, on sockets and files.</summary>
 public sealed class ClassHostTests : IDisposable
@@ -49,7 +50,7 @@ public sealed class ClassHostTests : IDisposable
     [Fact]
     public async Task Each_class_of_a_program_has_its_own_clerk_and_a_shared_cluster_id_is_a_warning()
     {
-        var log = new Rpc.FakeLogger();
+        var log = new FakeLogger();
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<ILoggerFactory>(log);
         builder.Services.AddReplicated<Counter>(Options(1, members: 1, "Start=Init"));
@@ -75,7 +76,7 @@ public sealed class ClassHostTests : IDisposable
         if (differs)
             culture.NumberFormat.NumberDecimalSeparator = ";";
         CultureInfo.CurrentCulture = culture;
-        var log = new Rpc.FakeLogger();
+        var log = new FakeLogger();
         var builder = Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddSingleton<ILoggerFactory>(log);
         builder.Services.AddReplicated<VersionedCounter>(Options(1, members: 1, "Start=Init"));

@@ -2,13 +2,13 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
 using Samples;
 using Xunit;
 
-namespace RaftKv.Scenarios.StateMachines;
+namespace RaftKv.SystemTests.StateMachines;
 
 /// <summary>A custom state machine on real sockets, files and clocks.</summary>
 public sealed class LocalMachineTests : IDisposable

@@ -1,7 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Fixtures.Processes;
 using RaftKv.KeyValue;
-using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture.Loads;
 

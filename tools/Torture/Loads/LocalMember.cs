@@ -2,11 +2,11 @@ using System.Net;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Threading;
 using RaftKv.Server;
 using RaftKv.Storage;
-using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture.Loads;
 

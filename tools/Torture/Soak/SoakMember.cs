@@ -1,5 +1,5 @@
+using RaftKv.Fixtures.Processes;
 using RaftKv.Node.Startup;
-using RaftKv.Torture.Processes;
 
 namespace RaftKv.Torture.Soak;
 

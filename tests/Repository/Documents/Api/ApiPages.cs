@@ -2,10 +2,11 @@ using System.ComponentModel;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
-using RaftKv.Scenarios.Documents;
-using static RaftKv.Scenarios.Reference.Markdown;
+using RaftKv.RepositoryTests.Documents.Reference;
+using RaftKv.Rigs;
+using static RaftKv.RepositoryTests.Documents.Reference.Markdown;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Api;
 
 /// <summary>Writes docs/reference/api from the XML comments of the libraries: a page for each namespace.</summary>
 internal static class ApiPages

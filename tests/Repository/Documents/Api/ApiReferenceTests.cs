@@ -1,7 +1,8 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.RepositoryTests.Documents.Reference;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Api;
 
 public sealed class ApiReferenceTests
 {

@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Api;
 
 /// <summary>Writes the declarations of types and members as C#.</summary>
 internal static class Signatures

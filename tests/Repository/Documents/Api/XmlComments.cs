@@ -4,7 +4,7 @@ using System.Xml.Linq;
 using Mono.Cecil;
 using Mono.Cecil.Rocks;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Api;
 
 /// <summary>The XML comments of some assemblies, as Markdown.</summary>
 internal sealed partial class XmlComments : IDisposable

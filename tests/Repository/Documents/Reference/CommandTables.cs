@@ -3,9 +3,9 @@ using System.Globalization;
 using RaftKv.Client;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using static RaftKv.Scenarios.Reference.Markdown;
+using static RaftKv.RepositoryTests.Documents.Reference.Markdown;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Reference;
 
 /// <summary>Describes commands with the texts of their help.</summary>
 internal static class CommandTables

@@ -8,9 +8,9 @@ using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Storage;
-using static RaftKv.Scenarios.Reference.Markdown;
+using static RaftKv.RepositoryTests.Documents.Reference.Markdown;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Reference;
 
 /// <summary>Lists the libraries' limits with the summaries of their properties.</summary>
 internal static partial class LimitTables

@@ -1,6 +1,6 @@
 using System.Text.RegularExpressions;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Reference;
 
 /// <summary>Turns texts of the code into parts of a page.</summary>
 internal static partial class Markdown

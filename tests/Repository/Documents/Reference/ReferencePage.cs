@@ -4,10 +4,10 @@ using System.Globalization;
 using System.Reflection;
 using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Releases;
-using static RaftKv.Scenarios.Reference.Markdown;
+using RaftKv.Rigs;
+using static RaftKv.RepositoryTests.Documents.Reference.Markdown;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Reference;
 
 /// <summary>Writes docs/reference/commands.md from the code.</summary>
 internal static partial class ReferencePage

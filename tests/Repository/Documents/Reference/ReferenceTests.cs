@@ -1,7 +1,7 @@
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Reference;
 
 public sealed class ReferenceTests
 {

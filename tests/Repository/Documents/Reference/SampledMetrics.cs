@@ -1,6 +1,6 @@
-using RaftKv.Scenarios.Etcd;
+using RaftKv.Rigs;
 
-namespace RaftKv.Scenarios.Reference;
+namespace RaftKv.RepositoryTests.Documents.Reference;
 
 /// <summary>The metrics of a node that has answered a call and has a peer. Only a sample shows the labels.</summary>
 internal static class SampledMetrics

@@ -1,4 +1,4 @@
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>
 /// A client of the churn tests. It repeatedly offers a command to all servers, waits a little, and records the commands

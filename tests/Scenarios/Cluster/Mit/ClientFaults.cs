@@ -1,4 +1,4 @@
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Faults that can cost a client its lock.</summary>
 internal static class ClientFaults

@@ -1,7 +1,7 @@
 using System.Globalization;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>
 /// The common driver of the labs' key-value tests: three rounds in which clients read and write for a second, while the

@@ -1,8 +1,8 @@
 using System.Runtime.CompilerServices;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Lab 4B: the key-value service, without snapshots.</summary>
 public sealed class Kv4B

@@ -4,7 +4,7 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>A client host with one Clerk.</summary>
 internal sealed class KvClient

@@ -4,7 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Platform;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
@@ -12,7 +12,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>
 /// A lab with key-value servers and Clerks. In every scenario, the history of all Clerks must be linearizable.

@@ -1,12 +1,12 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>
 /// A lab of servers that replicate a <see cref="Ledger"/>. Commands go straight to a server's replica, like Start

@@ -1,8 +1,9 @@
 using RaftKv.Consensus;
+using RaftKv.Rigs;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Counts the requests of a server and records its applied commands, in addition to the checks.</summary>
 internal sealed class LedgerObserver(

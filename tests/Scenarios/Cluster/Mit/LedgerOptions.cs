@@ -1,6 +1,6 @@
 using RaftKv.Sim.World;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>The options of the servers in a <see cref="LedgerLab"/>.</summary>
 internal sealed record LedgerOptions

@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Locks of Clerks, on a simulated cluster.</summary>
 public sealed class LockTests

@@ -1,7 +1,7 @@
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Lab 3B: the log.</summary>
 public sealed class Raft3B

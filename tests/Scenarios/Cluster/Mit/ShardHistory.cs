@@ -4,7 +4,7 @@ using RaftKv.Linearizability;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>
 /// The history of a sharded store. Each shard counts its own revisions. Operations on several shards are not atomic, so

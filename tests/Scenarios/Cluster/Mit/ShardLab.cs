@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Runtime.CompilerServices;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Checks;
@@ -11,7 +11,7 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>
 /// Lab 5: a sharded store. As in the lab, nodes join and leave in groups of three, and there are 12 shards. The nodes

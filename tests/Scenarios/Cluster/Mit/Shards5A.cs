@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Lab 5A: moving shards.</summary>
 [Trait("Length", "long")]

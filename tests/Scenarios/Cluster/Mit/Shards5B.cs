@@ -1,6 +1,6 @@
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Lab 5B: administrators that fail.</summary>
 public sealed class Shards5B

@@ -1,7 +1,7 @@
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Runs a thousand writes, one after another. No write may wait for a heartbeat.</summary>
 internal static class SpeedTest

@@ -4,7 +4,7 @@ using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Stale reads in a sharded store.</summary>
 public sealed class StaleClerkTests

@@ -1,9 +1,9 @@
 using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>Lab 4A: the replicated state machine, here a <see cref="Ledger"/> to which 1 or -1 is added.</summary>
 public sealed class StateMachine4A

@@ -3,9 +3,9 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Cluster;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.Labs;
+namespace RaftKv.Scenarios.Cluster.Mit;
 
 /// <summary>History, leases and watches through Clerks, on a simulated cluster.</summary>
 public sealed class WatchTests

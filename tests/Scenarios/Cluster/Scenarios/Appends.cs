@@ -1,8 +1,8 @@
 using System.Globalization;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Clients that append to one key. Each append must be there once, in the order of its client.</summary>
 internal sealed class Appends

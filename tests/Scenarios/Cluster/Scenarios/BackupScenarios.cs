@@ -2,11 +2,11 @@ using System.Globalization;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Server;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Backups while clients write and servers fail.</summary>
 public sealed class BackupScenarios

@@ -1,8 +1,8 @@
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Snapshots that contain only what has changed since the last one.</summary>
 public sealed class ChangesScenarios

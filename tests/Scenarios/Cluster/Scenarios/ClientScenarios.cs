@@ -1,13 +1,13 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Each write takes effect once, even if answers, leaders, snapshots or servers are lost.</summary>
 public sealed class ClientScenarios

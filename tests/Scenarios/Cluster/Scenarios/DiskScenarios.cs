@@ -1,12 +1,11 @@
 using System.Runtime.CompilerServices;
-using RaftKv.Scenarios.Catalogue;
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Disks that lose, damage, fail, fill up and hang, under a whole cluster.</summary>
 public sealed class DiskScenarios

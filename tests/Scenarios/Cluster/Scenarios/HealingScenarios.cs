@@ -1,8 +1,8 @@
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>
 /// Every scenario ends by removing all faults and settling (<see cref="Lab.Finish"/>). This one has all faults at once.

@@ -1,10 +1,10 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
-using static RaftKv.Scenarios.KeyValue.KvCommands;
+using static RaftKv.CoreRigs.KvCommands;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Promises about leases and compaction in which the store differs from etcd 3.4.</summary>
 public sealed class HistoryScenarios

@@ -1,11 +1,11 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Network faults that the labs do not have.</summary>
 public sealed class NetworkScenarios

@@ -1,11 +1,11 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Sim.Settings;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>
 /// All kinds of reads: their cost, the servers that may answer, and that only stale reads return old values.

@@ -1,9 +1,9 @@
 using RaftKv.Client;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 using RaftKv.Sharding;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Shards that move while everything else fails.</summary>
 public sealed class ShardScenarios

@@ -1,8 +1,8 @@
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Wrong clocks and paused servers.</summary>
 public sealed class TimeScenarios

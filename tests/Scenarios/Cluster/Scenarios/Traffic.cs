@@ -1,8 +1,8 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Labs;
+using RaftKv.Scenarios.Cluster.Mit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Clients that use the store during a whole scenario.</summary>
 internal sealed class Traffic

@@ -1,9 +1,9 @@
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Labs;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
-namespace RaftKv.Scenarios.Ours;
+namespace RaftKv.Scenarios.Cluster.Scenarios;
 
 /// <summary>Transfers of leadership (dissertation §3.10) while clients write and servers fail.</summary>
 public sealed class TransferScenarios

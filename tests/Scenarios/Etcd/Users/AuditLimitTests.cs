@@ -4,9 +4,9 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Node.Http;
 using RaftKv.Server;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.UsersLab;
+using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>Strangers can neither read the audit log nor fill it.</summary>
 public sealed class AuditLimitTests

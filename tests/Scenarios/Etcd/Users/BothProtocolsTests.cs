@@ -4,10 +4,10 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.UsersLab;
+using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>One table of operations, roles and ranges gets the same decisions at both ports.</summary>
 public sealed class BothProtocolsTests

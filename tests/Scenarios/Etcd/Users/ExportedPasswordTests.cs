@@ -6,9 +6,9 @@ using RaftKv.Node.Commands;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.UsersLab;
+using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>Users can log in after the restore of a snapshot in etcd's format, or the operator is told.</summary>
 public sealed class ExportedPasswordTests

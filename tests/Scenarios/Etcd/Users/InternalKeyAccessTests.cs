@@ -3,9 +3,9 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.UsersLab;
+using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>The key of the users has the password hashes and the secret of the tokens.</summary>
 public sealed class InternalKeyAccessTests

@@ -3,10 +3,10 @@ using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>Reaches for the key of the users from any place in a transaction.</summary>
 public sealed class InternalKeyProperties

@@ -1,9 +1,9 @@
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Sim.Checks.Etcd;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>A member that takes a call before it knows that authentication is on.</summary>
 public sealed class LaggingMemberTests

@@ -2,11 +2,11 @@ using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.UsersLab;
+using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>A call does not pay for other users and their roles, nor for changes of them that run beside it.</summary>
 public sealed class ManyUsersTests

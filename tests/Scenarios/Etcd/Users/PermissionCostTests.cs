@@ -1,11 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.UsersLab;
+using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>
 /// Permissions and large replies cause no long turn. Allocated bytes stand for work here, because they also show a loop

@@ -2,15 +2,15 @@ using FsCheck.Xunit;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Oracle;
 using Xunit;
-using static RaftKv.Scenarios.Rigs.EtcdCalls;
+using static RaftKv.Rigs.EtcdCalls;
 using Right = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>
 /// Changes and uses permissions, one call at a time and at alternating members. So the oracle allows only one answer.

@@ -3,9 +3,9 @@ using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Wire;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.UsersLab;
+using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>Clients that reuse request numbers, or name the sessions of others.</summary>
 public sealed class SessionOwnerTests

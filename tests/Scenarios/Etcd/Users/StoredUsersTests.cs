@@ -1,12 +1,12 @@
+using RaftKv.CoreRigs;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>Changes the stored users in the ways that only a log of an older release or a snapshot can.</summary>
 public sealed class StoredUsersTests

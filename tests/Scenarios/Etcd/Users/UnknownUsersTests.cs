@@ -1,12 +1,12 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Operations;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
+using RaftKv.Scenarios.Maintenance;
 using RaftKv.Sim.Cluster;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>A member without a majority cannot know the users. Its clients must leave it.</summary>
 public sealed class UnknownUsersTests

@@ -5,14 +5,13 @@ using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Platform;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Scenarios.Rigs;
-using RaftKv.Scenarios.Rpc;
 using RaftKv.Server;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd;
+namespace RaftKv.Scenarios.Etcd.Users;
 
 /// <summary>A simulated node with both protocols, whose clients have certificates. Authentication is on.</summary>
 internal sealed class UsersLab

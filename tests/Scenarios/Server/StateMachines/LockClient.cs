@@ -4,7 +4,7 @@ using RaftKv.Linearizability;
 using RaftKv.Server;
 using Samples;
 
-namespace RaftKv.Scenarios.StateMachines;
+namespace RaftKv.Scenarios.Server.StateMachines;
 
 /// <summary>
 /// Sends one request after another to random servers, and records the answers. It has a short time-out. After a

@@ -1,7 +1,7 @@
 using RaftKv.Linearizability;
 using Samples;
 
-namespace RaftKv.Scenarios.StateMachines;
+namespace RaftKv.Scenarios.Server.StateMachines;
 
 /// <summary>A request for the lock "door" or for the counter.</summary>
 internal readonly record struct LockInput(LockKind Kind, string Owner = "");

@@ -3,14 +3,14 @@ using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using System.Text;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Samples;
 
-namespace RaftKv.Scenarios.StateMachines;
+namespace RaftKv.Scenarios.Server.StateMachines;
 
 /// <summary>Servers that replicate a <see cref="LockTable"/>, with snapshots every few commands.</summary>
 internal sealed class LockTableLab : GroupLab<LockResult>

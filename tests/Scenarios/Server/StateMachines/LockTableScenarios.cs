@@ -1,11 +1,11 @@
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Linearizability;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using Samples;
 using Xunit;
 
-namespace RaftKv.Scenarios.StateMachines;
+namespace RaftKv.Scenarios.Server.StateMachines;
 
 /// <summary>A custom state machine under crashes, power losses and partitions.</summary>
 public sealed class LockTableScenarios

@@ -8,7 +8,7 @@ using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
-namespace RaftKv.Scenarios.StateMachines;
+namespace RaftKv.Scenarios.Server.StateMachines;
 
 /// <summary>A replica that a fault has stopped does not hide it.</summary>
 public sealed class StoppedReplicaTests

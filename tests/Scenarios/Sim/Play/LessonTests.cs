@@ -1,11 +1,11 @@
 using System.Text.RegularExpressions;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Play;
 using RaftKv.Sim.Settings;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Play;
 
 /// <summary>The servers do what the lessons say, and <c>docs/learn/raft.md</c> follows the lessons.</summary>
 public sealed partial class LessonTests

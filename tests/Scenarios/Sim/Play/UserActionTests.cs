@@ -6,7 +6,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Play;
 
 /// <summary>A user's actions are part of an ordinary schedule, and the film shows that schedule's run.</summary>
 public sealed class UserActionTests

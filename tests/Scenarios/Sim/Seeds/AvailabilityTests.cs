@@ -7,7 +7,7 @@ using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 public sealed class AvailabilityTests
 {

@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
@@ -15,7 +16,7 @@ using RaftKv.Sim.World;
 using Xunit;
 using Role = RaftKv.Consensus.Role;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Rare sequences of calls after which a check could blame a correct cluster, or give no verdict.</summary>
 public sealed class ClientFalseAlarmTests

@@ -1,9 +1,10 @@
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Rare things meet in the seeds of a sweep.</summary>
 public sealed class CombinationTests

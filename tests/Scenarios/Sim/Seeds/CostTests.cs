@@ -1,9 +1,9 @@
-using RaftKv.Scenarios.Releases;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>
 /// Counts the events and bytes of an operation in the simulator. It uses saved settings, because drawn

@@ -10,7 +10,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Gives the servers of a seed a defect, which the checks must name.</summary>
 public sealed class DefectTests

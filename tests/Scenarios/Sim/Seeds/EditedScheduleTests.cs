@@ -1,13 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftKv.Scenarios.Releases;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Play;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Users edit the settings of a schedule. A wrong number must not look like a bug of the servers.</summary>
 public sealed class EditedScheduleTests : IDisposable

@@ -3,6 +3,7 @@ using Mono.Cecil;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Sharding;
 using RaftKv.Sim;
 using RaftKv.Sim.Clients;
@@ -12,7 +13,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>The sweep uses everything that a client can use, and makes every size small.</summary>
 public sealed class EveryOperationTests

@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks.Etcd;
@@ -11,7 +11,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Rare situations in which a check or the simulated operator could blame a correct cluster.</summary>
 public sealed class FalseAlarmTests

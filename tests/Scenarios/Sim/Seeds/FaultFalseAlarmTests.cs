@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Clients.Etcd;
@@ -13,7 +14,7 @@ using RaftKv.Sim.World;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Rare faults after which a check could blame a correct cluster. Each test asserts its situation.</summary>
 public sealed class FaultFalseAlarmTests
@@ -190,7 +191,7 @@ public sealed class FaultFalseAlarmTests
             },
         };
         var (run, cluster) = Clusters.Create(settings);
-        var workload = new ClassWorkload(run, cluster, settings, Ledger.Test);
+        var workload = new ClassWorkload(run, cluster, settings, RaftKv.Sim.Clients.Ledger.Test);
         var site = new Site(run.World, cluster, settings, workload, new SeedFaults(run, cluster, settings, workload));
         Clusters.Start(run, cluster);
         new OperatorProcedures(site).Run();

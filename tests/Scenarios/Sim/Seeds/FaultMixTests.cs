@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Faults;
@@ -8,7 +9,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>The random faults of each seed, and the effects of rare combinations.</summary>
 public sealed class FaultMixTests

@@ -1,11 +1,10 @@
 using System.Text.RegularExpressions;
-using RaftKv.Scenarios.Documents;
-using RaftKv.Scenarios.Rigs;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Faults that change the same thing add up.</summary>
 public sealed class HookTests

@@ -5,7 +5,7 @@ using RaftKv.Sim.Settings;
 using RaftKv.Wire;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>The default sweep lets an operator work beside each kind of client.</summary>
 public sealed class OperatorTests

@@ -1,7 +1,7 @@
 using RaftKv.Sim.Commands;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>A sweep can be divided among machines. The parts add up to the same result.</summary>
 public sealed class ShardTests : IDisposable

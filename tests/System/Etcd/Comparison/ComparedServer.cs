@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>A real server with its own state of the model. It compares each answer with the model's.</summary>
 /// <param name="name">The server's name in a report.</param>

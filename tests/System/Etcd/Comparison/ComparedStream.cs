@@ -2,7 +2,7 @@ using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>
 /// A stream of the service Watch. It reads every response that the model predicts before the next call is made. A

@@ -2,12 +2,12 @@ using System.Collections.Concurrent;
 using System.Globalization;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using RaftKv.Sim.Oracle;
 using Xunit;
 using Xunit.Abstractions;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>A real etcd and a real RaftKv answer generated calls as the model does.</summary>
 [Collection(nameof(EtcdProcesses))]

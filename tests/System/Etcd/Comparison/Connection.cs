@@ -8,7 +8,7 @@ using Google.Protobuf.Reflection;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>Makes any call of etcd's API over gRPC or JSON, and checks the form of the answer.</summary>
 internal sealed partial class Connection(string endpoint) : IDisposable

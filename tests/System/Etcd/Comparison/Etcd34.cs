@@ -1,7 +1,7 @@
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>
 /// The calls that Debian's etcd 3.4 cannot confirm, mostly because 3.6 has corrected them. It does not get them. The

@@ -2,7 +2,7 @@ using System.Text;
 using Google.Protobuf;
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>Draws the values of fields: mostly ones that matter in the present state, sometimes their limits.</summary>
 internal sealed class FieldValues(Random random)

@@ -1,6 +1,6 @@
 using Google.Protobuf;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>A call that goes to every server.</summary>
 /// <param name="Request">The request. A request of the service Watch goes to the user's stream.</param>

@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using static RaftKv.Etcd.Protocol.Compare.Types;
-using static RaftKv.Scenarios.Etcd.Comparison.FieldValues;
+using static RaftKv.SystemTests.Etcd.Comparison.FieldValues;
 using Pair = RaftKv.Etcd.Protocol.KeyValue;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>Draws requests of the services KV, Lease, Watch, Lock and Election.</summary>
 internal sealed class KeyRequests(FieldValues draw)

@@ -3,7 +3,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Oracle;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>
 /// Sends the same generated calls about members, learners and status to a real etcd and to <c>raftkv etcd</c>, as

@@ -1,6 +1,6 @@
 using RaftKv.Sim.Oracle;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>Describes how a server differs from the model.</summary>
 internal static class Mismatch

@@ -2,7 +2,7 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Node.Startup;
 
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>An empty etcd and an empty RaftKv, each with one member, on loopback.</summary>
 internal sealed class RealServers : IAsyncDisposable

@@ -1,4 +1,4 @@
-namespace RaftKv.Scenarios.Etcd.Comparison;
+namespace RaftKv.SystemTests.Etcd.Comparison;
 
 /// <summary>Sends the calls of a seed to real servers, until one of them differs from the model.</summary>
 internal static class SeedComparison

@@ -1,10 +1,10 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Scenarios.Etcd.Comparison;
+using RaftKv.SystemTests.Etcd.Comparison;
 using Xunit;
-using static RaftKv.Scenarios.Etcd.EtcdNode;
+using static RaftKv.Rigs.EtcdNode;
 
-namespace RaftKv.Scenarios.Etcd.Moves;
+namespace RaftKv.SystemTests.Etcd.Moves;
 
 /// <summary>A client that writes random data to a store, and lists all of it, wherever the store has moved.</summary>
 internal sealed class GeneratedStore(int seed) : IDisposable

@@ -4,11 +4,11 @@ using System.Text.Json.Nodes;
 using Microsoft.Extensions.Logging;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
-using RaftKv.Scenarios.Etcd.Comparison;
-using RaftKv.Scenarios.Node;
+using RaftKv.SystemTests.Etcd.Comparison;
+using RaftKv.SystemTests.Node;
 using Xunit;
 
-namespace RaftKv.Scenarios.Etcd.Moves;
+namespace RaftKv.SystemTests.Etcd.Moves;
 
 /// <summary>Stores move between a real etcd and RaftKv, with the commands that an operator uses.</summary>
 [Collection(nameof(EtcdProcesses))]

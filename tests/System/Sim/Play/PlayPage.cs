@@ -3,7 +3,7 @@ using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Play;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim.Play;
 
 /// <summary>The page of <c>play</c> in a browser, with its server. It opens paused.</summary>
 internal sealed class PlayPage : IAsyncDisposable

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Commands;
 using RaftKv.Sim.Play;
@@ -6,7 +7,7 @@ using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim.Play;
 
 /// <summary>The page of <c>play</c>, in a real browser.</summary>
 public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Browser>, IDisposable

@@ -1,8 +1,8 @@
 using System.Diagnostics;
-using RaftKv.Scenarios.Documents;
+using RaftKv.Rigs;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim.Play;
 
 /// <summary>Takes the pictures of the README and of <c>docs/learn/raft.md</c>, on request.</summary>
 public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDisposable

@@ -4,7 +4,7 @@ using RaftKv.Sim.Commands;
 using RaftKv.Sim.Play;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.SystemTests.Sim.Play;
 
 /// <summary>The server of <c>play</c> obeys only its own page, and survives bad requests.</summary>
 public sealed class PlayServerTests : IDisposable

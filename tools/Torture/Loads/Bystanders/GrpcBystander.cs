@@ -1,5 +1,5 @@
 using Google.Protobuf;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Torture.Loads;
 

@@ -1,5 +1,5 @@
 using RaftKv.Etcd.Protocol;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 
 namespace RaftKv.Torture.Loads;
 

@@ -1,6 +1,6 @@
 using System.Globalization;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Torture.Soak;
 
 namespace RaftKv.Torture.Loads;

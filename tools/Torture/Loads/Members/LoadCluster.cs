@@ -1,6 +1,6 @@
 using Google.Protobuf;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Scheduling;
-using RaftKv.Torture.Processes;
 using RaftKv.Torture.Soak;
 
 namespace RaftKv.Torture.Loads;

@@ -1,4 +1,4 @@
-using RaftKv.Torture.Processes;
+using RaftKv.Fixtures.Processes;
 using RaftKv.Torture.Soak;
 
 namespace RaftKv.Torture.Loads;

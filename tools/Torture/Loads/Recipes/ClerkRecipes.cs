@@ -1,6 +1,6 @@
 using Google.Protobuf;
+using RaftKv.Fixtures.Processes;
 using RaftKv.KeyValue;
-using RaftKv.Torture.Processes;
 using RaftKv.Wire;
 using RaftKv.Wire.Protocol;
 using static RaftKv.Torture.Loads.LoadStore;

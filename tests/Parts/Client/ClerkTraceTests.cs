@@ -1,0 +1,45 @@
+using System.Diagnostics;
+using RaftKv.Diagnostics;
+using RaftKv.KeyValue;
+using RaftKv.Rigs;
+using Xunit;
+
+namespace RaftKv.Parts.Client;
+
+public sealed class ClerkTraceTests
+{
+    [Theory]
+    [InlineData(1, false, 12)]
+    [InlineData(4, false, 3)]
+    [InlineData(4, true, 12)]
+    public void TraceEvery_limits_only_new_traces(int every, bool hasParent, int expected)
+    {
+        var (thread, offered) = (Environment.CurrentManagedThreadId, 0);
+        // The listener also hears other tests. So it counts on this thread only, and records nothing.
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == Tracing.SourceName,
+            Sample = (ref _) =>
+            {
+                if (Environment.CurrentManagedThreadId == thread)
+                    offered++;
+                return ActivitySamplingResult.None;
+            },
+        };
+        ActivitySource.AddActivityListener(listener);
+        using var world = new ClerkWorld
+        {
+            Options = new() { Endpoints = ["a"], ClusterId = "test", TraceEvery = every },
+            Answer = _ => ClerkWorld.Reply(KvStatus.Ok),
+        };
+        using var parent = new Activity("caller");
+        if (hasParent)
+            parent.Start();
+
+        var clerk = world.Clerk();
+        for (var i = 0; i < 12; i++)
+            world.Within(0, clerk.PutAsync("k", "v"));
+
+        Assert.Equal(expected, offered);
+    }
+}

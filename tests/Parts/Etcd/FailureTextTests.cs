@@ -1,0 +1,57 @@
+using RaftKv.Client;
+using RaftKv.Etcd.Services;
+using RaftKv.KeyValue;
+using Xunit;
+
+namespace RaftKv.Parts.Etcd;
+
+public sealed class FailureTextTests
+{
+    [Theory]
+    [InlineData(false, "etcdserver: no leader")]
+    [InlineData(true, "etcdserver: request timed out")]
+    public void A_busy_cluster_is_not_said_to_have_no_leader(bool hasLeader, string text) =>
+        Assert.Equal(text, Failures.Of(new ClerkUnavailableException("busy"), hasLeader).Message);
+
+    [Theory]
+    [InlineData(KvReason.KeyTooLong, "etcdserver: request is too large")]
+    [InlineData(KvReason.CommandTooLarge, "etcdserver: request is too large")]
+    [InlineData(KvReason.NestedTooDeep, "etcdserver: too many operations in txn request")]
+    [InlineData(KvReason.InvalidLeaseId, "etcdserver: requested lease not found")]
+    [InlineData(KvReason.LearnerSilent, "etcdserver: can only promote a learner member which is in sync with leader")]
+    public void The_reason_chooses_the_error_whatever_the_wording_is(KvReason reason, string text)
+    {
+        var refused = new KvRejectedException("in other words") { Refusal = new KvRefusal(reason) };
+
+        Assert.Equal(text, Failures.Of(refused, hasLeader: true).Message);
+    }
+
+    [Fact]
+    public void A_key_in_a_message_does_not_choose_the_error()
+    {
+        var refused = new KvRejectedException("the key is reserved (Put of '1 bytes; the limit is' was rejected).");
+
+        Assert.Equal($"etcdserver: {refused.Message}", Failures.Of(refused, hasLeader: true).Message);
+    }
+
+    /// <summary>The texts are those of 0.2.0, whose followers look for them in our answers, too.</summary>
+    [Theory]
+    [InlineData("the key has 2000 bytes; the limit is 1024", KvReason.KeyTooLong)]
+    [InlineData("the prefix has 9 bytes; the limit is 8", KvReason.PrefixTooLong)]
+    [InlineData("the beginning has 9 bytes; the limit is 8", KvReason.RangeStartTooLong)]
+    [InlineData("the end has 9 bytes; the limit is 8", KvReason.RangeEndTooLong)]
+    [InlineData("the value would have 9 bytes; the limit is 8", KvReason.GivenValueTooLong)]
+    [InlineData("the transaction has 9 bytes; the limit is 8", KvReason.TransactionTooLarge)]
+    [InlineData("the command has 9 bytes; the limit is 8", KvReason.CommandTooLarge)]
+    [InlineData("the transaction has 129 compares and operations; the limit is 128", KvReason.TooManyOperations)]
+    [InlineData("transactions are nested more than 16 deep", KvReason.NestedTooDeep)]
+    [InlineData("-9223372036854775808 is no id of a lease", KvReason.InvalidLeaseId)]
+    [InlineData("node 4 has not answered for 12.3 s", KvReason.LearnerSilent)]
+    public void An_older_server_is_understood_and_understands_us(string text, KvReason reason)
+    {
+        var refusal = OlderRefusals.Parse(text);
+
+        Assert.Equal(reason, refusal?.Reason);
+        Assert.Equal(text, $"{refusal}");
+    }
+}

@@ -1,0 +1,32 @@
+using RaftKv.Node.Commands;
+using RaftKv.Rigs;
+using Xunit;
+
+namespace RaftKv.Parts.Node;
+
+/// <summary>Ctrl+C ends a command that reads a backup.</summary>
+public sealed class BackupCancellationTests : IDisposable
+{
+    private readonly TemporaryDirectory _directory = new();
+
+    public void Dispose() => _directory.Dispose();
+
+    [Theory]
+    [InlineData("verify")]
+    [InlineData("restore")]
+    public async Task A_cancelled_command_stops_reading_and_leaves_nothing(string command)
+    {
+        var data = _directory.File("data");
+        string[] flags = command == "restore"
+            ? ["--id", "1", "--member", "1=127.0.0.1:7001", "--data-directory", data]
+            : [];
+        using var output = new StringWriter();
+
+        var code = await NodeCommandLine.RunAsync(
+            ["snapshot", command, ReleasedData.PathOf("fdd79b6.backup"), .. flags], output, output,
+            new CancellationToken(canceled: true));
+
+        Assert.Equal((ExitCode.Failed, "Cancelled."), (code, output.ToString().Trim()));
+        Assert.False(Directory.Exists(data));
+    }
+}

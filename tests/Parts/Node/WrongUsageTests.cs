@@ -1,0 +1,68 @@
+using RaftKv.Node.Commands;
+using Xunit;
+
+namespace RaftKv.Parts.Node;
+
+/// <summary>A mistaken flag or command gets advice, and other words with dashes stay data.</summary>
+public sealed class WrongUsageTests
+{
+    /// <summary>A command that runs ends at this address, before it connects.</summary>
+    private const string Client = "client --endpoints nonsense ";
+
+    [Theory]
+    [InlineData("put cfg --value-fle=x.txt", "is not an option of `client put`. Did you mean --value-file?")]
+    [InlineData("append cfg -value-file=x.txt", "Did you mean --value-file?")]
+    [InlineData("cas k --absent --expct=1", "Did you mean --expect?")]
+    [InlineData("scan --prefix=gr", "Give PREFIX without a flag.")]
+    [InlineData("put k --value=1", "Give VALUE without a flag.")]
+    [InlineData("put --ignore-lease 5", "--ignore-lease is not an option of `client put`. It is a flag of etcdctl")]
+    [InlineData("get --prefix gr", "--prefix is not an option of `client get`. It is a flag of etcdctl")]
+    [InlineData("delete --prev-kv", "It is a flag of etcdctl")]
+    [InlineData("scan --write-out=json", "It is a flag of etcdctl")]
+    [InlineData("put --prev-kv -- --prev-kv", "It is a flag of etcdctl")]
+    public async Task A_word_that_is_meant_as_a_flag_is_not_taken_for_data(string line, string advice)
+    {
+        var error = await RefusedAsync(Client + line);
+        Assert.Contains(advice, error);
+        Assert.Contains("If it is data, put `--` before it", error);
+    }
+
+    [Fact]
+    public async Task An_option_before_its_command_is_sent_behind_it() =>
+        Assert.Contains("Put --user after `client user list`.", await RefusedAsync(Client + "--user root user list"));
+
+    [Theory]
+    [InlineData("put k -5")]
+    [InlineData("put k -----BEGIN")]
+    [InlineData("put k ---")]
+    [InlineData("put k --verbose")]
+    [InlineData("put k --debug")]
+    [InlineData("put k --user=root")]
+    [InlineData("put k --color=auto")]
+    [InlineData("put k -group")]
+    [InlineData("put k --prefix")]
+    [InlineData("put k --\tdata")]
+    [InlineData("put -- --lease --value-fle=x.txt")]
+    [InlineData("put k -- --lease")]
+    [InlineData("cas k v --expect --value-fle")]
+    [InlineData("cas k --expect --value -- --value")]
+    public async Task Other_words_with_dashes_are_data(string line) =>
+        Assert.Contains("--endpoints: 'nonsense'", await RefusedAsync(Client + line));
+
+    [Theory]
+    [InlineData("client del k", "client delete")]
+    [InlineData("client member list", "client members")]
+    [InlineData("status", "client status")]
+    [InlineData("member list", "client member")]
+    [InlineData("put k v", "client put")]
+    [InlineData("client snapshot save a", "snapshot")]
+    public async Task A_command_of_etcdctl_gets_the_name_that_it_has_here(string line, string meant) =>
+        Assert.Contains($" Did you mean `{meant}`?", await RefusedAsync(line));
+
+    private static async Task<string> RefusedAsync(string line)
+    {
+        using var error = new StringWriter();
+        Assert.Equal(ExitCode.Usage, await NodeCommandLine.RunAsync(line.Split(' '), TextWriter.Null, error));
+        return $"{error}";
+    }
+}

@@ -1,4 +1,0 @@
-namespace RaftKv.Scenarios.Node;
-
-/// <summary>Names the tests that start processes or set environment variables. They run one at a time.</summary>
-internal static class RealProcesses;
