@@ -17,7 +17,8 @@ internal static class ScenarioSeeds
     /// <param name="test">The name of the test.</param>
     /// <param name="scenario">The scenario.</param>
     /// <param name="seeds">The number of seeds, unless the variable chooses them.</param>
-    public static void ForEach(string test, Action<ulong> scenario, ulong seeds = 3)
+    /// <param name="project">The folder of the test's project.</param>
+    public static void ForEach(string test, Action<ulong> scenario, ulong seeds = 3, string project = "Scenarios")
     {
         var range = _chosen ?? new SeedRange(1, seeds);
         for (var seed = range.First; seed <= range.Last; seed++)
@@ -30,7 +31,7 @@ internal static class ScenarioSeeds
             {
                 throw new XunitException(
                     $"{test}, seed {seed}: {failure.Message}{Environment.NewLine}"
-                    + $"  RAFTKV_SCENARIO_SEEDS={seed}..{seed} dotnet test tests/Scenarios --filter {test}",
+                    + $"  RAFTKV_SCENARIO_SEEDS={seed}..{seed} dotnet test tests/{project} --filter {test}",
                     failure);
             }
         }

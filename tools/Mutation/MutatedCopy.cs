@@ -71,7 +71,7 @@ internal sealed partial class MutatedCopy(string directory)
     {
         // The references put this program beside all tests, where it loads them and the mutated store.
         var tests = Path.Combine(directory, "tests/Scenarios");
-        foreach (var project in new[] { "tools/Mutation", "tests/Consensus", "tests/KeyValue" })
+        foreach (var project in new[] { "tools/Mutation", "tests/Parts", "tests/Consensus", "tests/KeyValue" })
             _ = Run("dotnet", ["add", tests, "reference", Path.Combine(directory, project)]);
         LeaveOutErrors(Compile("tests/Scenarios"));
         _host = ("tests/Scenarios", "RaftKv.Scenarios");

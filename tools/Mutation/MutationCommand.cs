@@ -23,7 +23,7 @@ internal static class MutationCommand
         };
         var tests = new Option<string>("--tests")
         {
-            Description = "The namespaces in RaftKv.Scenarios whose tests judge the survivors, such as Rpc,Storage.",
+            Description = "The folders whose tests judge the survivors, such as Consensus,Rpc,Storage.",
             DefaultValueFactory = _ => "",
         };
         var file = new Argument<string>("FILE") { Description = "The mutants that each seed reaches." };

@@ -6,9 +6,8 @@ namespace RaftKv.Mutation;
 /// <summary>Runs unit tests with one mutant after another. Each mutant gets only tests that reach its place.</summary>
 internal static class TestJudge
 {
-    private const string Tests = "RaftKv.Scenarios";
-    private const string TestsOfCore = "RaftKv.Consensus.Tests";
-    private const string TestsOfStore = "RaftKv.KeyValue.Tests";
+    private static readonly string[] _assemblies =
+        ["RaftKv.Scenarios", "RaftKv.Parts", "RaftKv.Consensus.Tests", "RaftKv.KeyValue.Tests"];
 
     /// <summary>How long the tests of one mutant take at most if it changes nothing.</summary>
     private static readonly TimeSpan _testTimeMost = TimeSpan.FromSeconds(10);
@@ -71,6 +70,8 @@ internal static class TestJudge
     }
 
     private static UnitTests Load(string[] folders) => new(
-        [Assembly.Load(Tests), Assembly.Load(TestsOfCore), Assembly.Load(TestsOfStore)],
-        [.. folders.Select(folder => $"{Tests}.{folder}.")]);
+        [.. _assemblies.Select(Assembly.Load)], [.. folders.SelectMany(NamespacesOf)]);
+
+    private static string[] NamespacesOf(string folder) =>
+        [$"RaftKv.Scenarios.{folder}.", $"RaftKv.Parts.{folder}.", $"RaftKv.{folder}.Tests."];
 }

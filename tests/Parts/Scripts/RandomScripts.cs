@@ -23,7 +23,7 @@ public sealed class RandomScripts
         {
             for (var script = 0; script < ScriptsPerSeed; script++)
                 new Run(((int)seed * ScriptsPerSeed) + script).Check();
-        });
+        }, project: "Parts");
 
     private sealed class Run(int seed)
     {
