@@ -1,13 +1,14 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using Google.Protobuf;
+using RaftKv.CoreRigs;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Scenarios.Etcd;
-using RaftKv.Scenarios.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Sim.Checks.Etcd;
 using Xunit;
@@ -17,7 +18,7 @@ namespace RaftKv.Scenarios.KeyValue;
 
 /// <summary>
 /// Compares the account of memory with the live heap. No other test may allocate meanwhile.
-/// <see cref="EncodingMemoryTests"/> has what a call allocates in gRPC and JSON.
+/// <c>EncodingMemoryTests</c> has what a call allocates in gRPC and JSON.
 /// </summary>
 [CollectionDefinition(nameof(HeapAccountTests), DisableParallelization = true)]
 [Collection(nameof(HeapAccountTests))]
@@ -139,7 +140,7 @@ public sealed class HeapAccountTests
         var pair = new RaftKv.Etcd.Protocol.KeyValue { Key = Bytes(new('k', 100)), Value = value };
         var response = new RangeResponse { Kvs = { Enumerable.Repeat(pair, 4_000_000 / pair.CalculateSize()) } };
         var unread = new Pipe();
-        using var call = EncodingMemoryTests.NewCall(isJson, [], unread.Writer.AsStream());
+        using var call = HttpCalls.NewCall(isJson, [], unread.Writer.AsStream());
         var before = Measure(new MemoryAccount());
 
         var sending = call.WriteAsync(response, default).AsTask();

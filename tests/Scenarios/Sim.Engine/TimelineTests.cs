@@ -1,6 +1,6 @@
 using System.Text;
 using RaftKv.Consensus;
-using RaftKv.Scenarios.Rpc;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Minimizing;
@@ -10,7 +10,7 @@ using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
 
-namespace RaftKv.Scenarios.Sim;
+namespace RaftKv.Scenarios.Sim.Engine;
 
 public sealed class TimelineTests
 {
@@ -34,7 +34,7 @@ public sealed class TimelineTests
     [Fact]
     public void Each_kind_of_message_has_its_colour()
     {
-        Assert.All(WireSampleTests.Messages(), message => Assert.Equal(
+        Assert.All(SampleMessages.All(), message => Assert.Equal(
             message.Kind switch
             {
                 MessageKind.RequestVote or MessageKind.VoteReply or MessageKind.PreVote or MessageKind.PreVoteReply

@@ -1,6 +1,7 @@
-using RaftKv.Scenarios.Faults;
+using RaftKv.Rigs;
+using RaftKv.SystemTests.Faults;
 
-namespace RaftKv.Scenarios.Disks;
+namespace RaftKv.SystemTests.Disks;
 
 /// <summary>Simulated and real disks fail in the same way, so results of the simulator hold for real disks.</summary>
 public sealed class DiskContractTests : IDisposable
@@ -17,7 +18,7 @@ public sealed class DiskContractTests : IDisposable
         foreach (var clause in DiskContract.Clauses)
         {
             using var world = new RealDiskWorld(Path.Combine(folder, clause.Method.Name));
-            await SimulatedDiskContractTests.KeepsAsync(world, clause);
+            await DiskContract.KeepsAsync(world, clause);
         }
     }
 }

@@ -1,13 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftKv.Scenarios.Releases;
+using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Play;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using Xunit;
 
-namespace RaftKv.Scenarios.Seeds;
+namespace RaftKv.Scenarios.Sim.Seeds;
 
 /// <summary>Users edit the settings of a schedule. A wrong number must not look like a bug of the servers.</summary>
 public sealed class EditedScheduleTests : IDisposable
@@ -74,7 +74,7 @@ public sealed class EditedScheduleTests : IDisposable
     }
 
     private static JsonNode Saved(string focus) =>
-        JsonNode.Parse(File.ReadAllText(SavedScheduleTests.PathOf($"{focus}.json")))!;
+        JsonNode.Parse(File.ReadAllText(ReleasedSchedules.PathOf($"{focus}.json")))!;
 
     private static IEnumerable<(string Setting, JsonNode Zero)> NumbersIn(JsonNode? node, string path) => node switch
     {
