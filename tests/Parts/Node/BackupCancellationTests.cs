@@ -4,7 +4,7 @@ using Xunit;
 
 namespace RaftKv.Parts.Node;
 
-/// <summary>Ctrl+C ends a command that reads a backup.</summary>
+/// <summary>Ctrl+C ends a command that reads a backup or a directory.</summary>
 public sealed class BackupCancellationTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();
@@ -28,5 +28,25 @@ public sealed class BackupCancellationTests : IDisposable
 
         Assert.Equal((ExitCode.Failed, "Cancelled."), (code, output.ToString().Trim()));
         Assert.False(Directory.Exists(data));
+    }
+
+    [Theory]
+    [InlineData("recover --id 1 --member 1=127.0.0.1:36621 --accept-data-loss --data-directory")]
+    [InlineData("inspect --state")]
+    [InlineData("inspect --commands")]
+    public async Task A_cancelled_command_keeps_the_log_and_the_snapshots(string command)
+    {
+        var data = Directory.CreateDirectory(_directory.File("data")).FullName;
+        var files = ReleasedData.Unpack("779ffae-store")
+            .Where(file => Path.GetFileName(file.Key).Split('-')[0] is "wal" or "snapshot").ToArray();
+        foreach (var (name, bytes) in files)
+            await File.WriteAllBytesAsync(_directory.File(name), bytes);
+        using var output = new StringWriter();
+
+        var code = await NodeCommandLine.RunAsync(
+            [.. command.Split(' '), data], output, output, new CancellationToken(canceled: true));
+
+        Assert.Equal((ExitCode.Failed, "Cancelled."), (code, output.ToString().Trim()));
+        Assert.All(files, file => Assert.Equal(file.Value, File.ReadAllBytes(_directory.File(file.Key))));
     }
 }

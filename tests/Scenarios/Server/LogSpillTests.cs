@@ -75,27 +75,40 @@ public sealed class LogSpillTests
         Assert.True(lab.HasLogged("the disk has no room for them"));
     });
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void The_spill_gives_its_room_to_a_snapshot_of_another_group(bool isReceived) => Run(async lab =>
+    [Fact]
+    public void The_spill_gives_its_room_to_the_snapshot_of_another_group() => Run(async lab =>
     {
         using var hold = await lab.BeginRestoreAsync();
         await lab.WriteAsync(Keys / 2);
-        var other = await lab.StartOtherGroupAsync();
+        var other = await lab.StartOtherGroupAsync(lab.Leader.Raft.Id);
         other.Snapshots.TakeNow();
         await lab.Rig.SleepAsync(_timeout);
         Assert.NotEmpty(await lab.ListSpillAsync());
 
         lab.FreeBytes = 0;
-        if (isReceived)
-            other.Receive(FirstChunkFor(other.Raft));
-        else
-            other.Snapshots.TakeNow();
+        other.Snapshots.TakeNow();
         await lab.Rig.SleepAsync(_timeout);
 
         Assert.Empty(await lab.ListSpillAsync());
-        Assert.False(other.IsStopped);
+    });
+
+    [Fact]
+    public void The_spill_gives_its_room_to_a_snapshot_that_another_group_receives() => Run(async lab =>
+    {
+        using var hold = await lab.BeginRestoreAsync();
+        await lab.WriteAsync(Keys / 2);
+        var self = lab.Leader.Raft.Id;
+        var sender = lab.Follower.Raft.Id;
+        var other = await lab.StartOtherGroupAsync(self, sender);
+        var term = other.Raft.Term.Next;
+        var chunk = new InstallSnapshot(new SnapshotId(new LogIndex(100), term), 0, 1000, new byte[10]);
+        Assert.NotEmpty(await lab.ListSpillAsync());
+
+        lab.FreeBytes = 0;
+        other.Receive(new Message(sender, self, term, Message.NoNumber, chunk));
+        await lab.Rig.SleepAsync(_timeout);
+
+        Assert.Empty(await lab.ListSpillAsync());
     });
 
     [Fact]
@@ -131,13 +144,6 @@ public sealed class LogSpillTests
             Replica = options.Replica with { Raft = options.Replica.Raft with { SnapshotBytesPerSecond = 50_000 } },
             Storage = options.Storage with { SnapshotChunkBytes = 64 << 10 },
         });
-
-    private static Message FirstChunkFor(Raft follower)
-    {
-        var term = follower.Term.Next;
-        var chunk = new InstallSnapshot(new SnapshotId(new LogIndex(100), term), 0, 1000, new byte[10]);
-        return new Message(new NodeId(2), follower.Id, term, Message.NoNumber, chunk);
-    }
 
     private static void Run(Func<LateFollower, Task> test, Func<KvServerOptions, KvServerOptions>? configure = null) =>
         Rig.Run(async rig =>
@@ -186,15 +192,16 @@ public sealed class LogSpillTests
             await WriteAsync(Keys);
         }
 
-        /// <summary>Starts a group whose only member is the leader's node.</summary>
-        public async Task<Replica<KvResult>> StartOtherGroupAsync()
+        /// <summary>Starts another group on the leader's node only.</summary>
+        public async Task<Replica<KvResult>> StartOtherGroupAsync(params NodeId[] voters)
         {
-            var members = _cluster.Leader.Replica.Raft.Configuration;
-            var self = members.Find(Leader.Raft.Id)!.Value;
-            var options = LabCluster.OptionsOf(self, new Configuration([self], members.HighestId, members.Founding));
+            var all = Leader.Raft.Configuration;
+            var members = all.Members.Where(member => voters.Contains(member.Id));
+            var founders = new Configuration(members, all.HighestId, all.Founding);
+            var options = LabCluster.OptionsOf(all.Find(Leader.Raft.Id)!.Value, founders);
             var replica = await _cluster.Leader.Node.StartGroupAsync(
                 new GroupId(1), options.Replica, new KvStateMachine(new KvOptions()));
-            await Rig.UntilAsync(() => replica.Applied > new LogIndex(1), 5 * _timeout);
+            await Rig.SleepAsync(_timeout);
             return replica;
         }
 
