@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Consensus;
 
 namespace RaftKv.Storage;
@@ -106,6 +107,7 @@ internal static class RecordCodec
         output.Write(entry.Data.Span);
     }
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The copy overwrites the whole new array.")]
     private static bool TryDecodeEntries(
         long firstIndex, int count, bool skipsCommands, ref ReadOnlySpan<byte> input, out LogEntry[] entries)
     {
@@ -121,7 +123,7 @@ internal static class RecordCodec
             if (bytes < 0 || bytes > input.Length - EntryHeaderBytes)
                 return false;
             var kind = (EntryKind)input[8];
-            var data = skipsCommands && kind == EntryKind.Command ? [] : new byte[bytes];
+            var data = skipsCommands && kind == EntryKind.Command ? [] : GC.AllocateUninitializedArray<byte>(bytes);
             input.Slice(EntryHeaderBytes, data.Length).CopyTo(data);
             entries[i] = new LogEntry(new(firstIndex + i), new(Int64(input)), kind, data);
             input = input[(EntryHeaderBytes + bytes)..];

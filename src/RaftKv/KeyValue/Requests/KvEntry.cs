@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
 
 namespace RaftKv.KeyValue;
@@ -216,9 +217,12 @@ internal sealed class KvEntry
         SetMetadata(default);
     }
 
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The copy overwrites the whole new array.")]
     private void CopyIn(ReadOnlySpan<byte> value)
     {
-        if (!Fits(Buffer, value.Length))
+        if (value.Length > SmallBytes)
+            _value = GC.AllocateUninitializedArray<byte>(value.Length);
+        else if (!Fits(Buffer, value.Length))
             _value = value.IsEmpty ? [] : new byte[RoundedUp(value.Length)];
         value.CopyTo(Buffer);
     }
