@@ -32,6 +32,7 @@ public sealed class BackupCancellationTests : IDisposable
 
     [Theory]
     [InlineData("recover --id 1 --member 1=127.0.0.1:36621 --accept-data-loss --data-directory")]
+    [InlineData("inspect")]
     [InlineData("inspect --state")]
     [InlineData("inspect --commands")]
     public async Task A_cancelled_command_keeps_the_log_and_the_snapshots(string command)

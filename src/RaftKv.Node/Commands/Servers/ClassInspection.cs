@@ -37,8 +37,13 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
     {
         using var files = await HistoryFolder.OpenFilesAsync(directory, cancellationToken);
         // A replay keeps all values in memory, and the directory may be that of a store beyond the memory.
-        if (!await MayHaveClassAsync(files))
+        List<string> damage = [];
+        if (!await MayHaveClassAsync(files, damage.Add))
+        {
+            damage.ForEach(Warn);
             throw NoClassIn(directory);
+        }
+
         var log = new ClassLog(files, new OpaqueClass(), Warn);
         var calls = new StoredCalls(HostedVersion.None);
         var isFirst = true;
@@ -64,20 +69,19 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
             throw new UsageException($"There is no command {first}. {directory} ends at command {log.State.Commands}.");
     }
 
-    /// <summary>Damage can hide a class. The replay then reports the damage.</summary>
-    private static async Task<bool> MayHaveClassAsync(StoredFiles files)
+    /// <summary>Leaves it to the replay to explain a snapshot or a command that cannot be read.</summary>
+    private static async Task<bool> MayHaveClassAsync(StoredFiles files, Action<string> warn)
     {
-        var isDamaged = false;
+        if (files.Newest == LogIndex.Zero)
+            return true;
         try
         {
-            await foreach (var run in new StoredEntries(files, _ => isDamaged = true).ReadAsync())
+            await foreach (var run in new StoredEntries(files, warn).ReadAsync())
             {
-                if (isDamaged || run.Entries.Any(IsOfClass))
+                if (run.Entries.Any(IsOfClass))
                     return true;
             }
 
-            if (isDamaged || files.Newest == LogIndex.Zero)
-                return true;
             var store = await files.RestoreAsync(files.Newest, hosted: null);
             return store.State.Class.IsUsed;
         }

@@ -62,10 +62,11 @@ internal static class InspectCommand
 
     private static async Task PrintFilesAsync(string path, TextWriter output, CancellationToken cancellationToken)
     {
-        var lines = StorageInspection.DescribeAsync(PlainFiles.OfNode(path, isReadOnly: true));
+        var disk = new CancellableDisk(PlainFiles.OfNode(path, isReadOnly: true), cancellationToken);
         var isEmpty = true;
-        await foreach (var line in lines.WithCancellation(cancellationToken))
+        await foreach (var line in StorageInspection.DescribeAsync(disk))
         {
+            cancellationToken.ThrowIfCancellationRequested();
             isEmpty = false;
             await output.WriteLineAsync(line);
         }
