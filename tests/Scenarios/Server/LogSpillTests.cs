@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
 using Xunit;
 
@@ -112,6 +113,39 @@ public sealed class LogSpillTests
     });
 
     [Fact]
+    public void The_spill_outlasts_the_small_changes_of_a_large_group() => Run(async lab =>
+    {
+        using var hold = await lab.BeginRestoreAsync();
+        await lab.WriteAsync(Keys / 2);
+        var other = await lab.StartOtherGroupAsync(lab.Leader.Raft.Id);
+        other.Snapshots.TakeNow();
+        await lab.Rig.SleepAsync(_timeout);
+        await other.ProposeAsync(new byte[1]);
+
+        lab.FreeBytes = LargeState.Bytes / 2;
+        other.Snapshots.TakeNow();
+        await lab.Rig.SleepAsync(_timeout);
+
+        Assert.Equal(other.Applied, other.Snapshots.Newest.Index);
+        Assert.NotEmpty(await lab.ListSpillAsync());
+    });
+
+    [Fact]
+    public void The_spill_leaves_the_room_that_the_unfinished_snapshot_of_another_group_needs() => Run(async lab =>
+    {
+        using var hold = await lab.BeginRestoreAsync();
+        var other = await lab.StartOtherGroupAsync(lab.Leader.Raft.Id);
+        lab.HoldsNextOpen = true;
+        other.Snapshots.TakeNow();
+
+        lab.FreeBytes = LargeState.Bytes;
+        await lab.WriteAsync(Keys / 2);
+
+        Assert.True(other.Snapshots.IsSaving);
+        Assert.Empty(await lab.ListSpillAsync());
+    });
+
+    [Fact]
     public void The_leader_names_a_follower_while_it_needs_snapshot_after_snapshot() => Run(async lab =>
     {
         lab.FreeBytes = 0;
@@ -153,6 +187,26 @@ public sealed class LogSpillTests
             await test(lab);
         });
 
+    /// <summary>Claims far more bytes than its snapshots have.</summary>
+    private sealed class LargeState : IStateMachine<bool>
+    {
+        public const long Bytes = 100 * Keys * ValueBytes;
+
+        public long StateBytes => Bytes;
+
+        public bool CanCutChanges => true;
+
+        public bool Apply(LogIndex index, ReadOnlyMemory<byte> command) => true;
+
+        public bool Query(ReadOnlyMemory<byte> query) => true;
+
+        public ISnapshotCut Cut() => new PlainSnapshot(new byte[Keys * ValueBytes]);
+
+        public ISnapshotCut CutChanges() => new PlainSnapshot(1);
+
+        public ISnapshotRestore BeginRestore() => new PlainSnapshot();
+    }
+
     private sealed class LateFollower
     {
         private readonly LabCluster _cluster;
@@ -166,13 +220,20 @@ public sealed class LogSpillTests
             _cluster = new LabCluster(rig, 3)
             {
                 Configure = options => configure(WithSmallLog(LabCluster.WithTimeout(options, _timeout))),
-                Adapt = platform => platform with { FreeDiskBytes = () => new(FreeBytes) },
+                Adapt = platform => platform with
+                {
+                    Disk = new Subdirectory(platform.Disk, Subdirectory.Root, BeforeOpenAsync),
+                    FreeDiskBytes = () => new(FreeBytes),
+                },
             };
         }
 
         public Rig Rig { get; }
 
         public long FreeBytes { get; set; } = long.MaxValue;
+
+        /// <summary>Whether the next opening of a file never ends.</summary>
+        public bool HoldsNextOpen { get; set; }
 
         public int Restores { get; private set; }
 
@@ -193,14 +254,13 @@ public sealed class LogSpillTests
         }
 
         /// <summary>Starts another group on the leader's node only.</summary>
-        public async Task<Replica<KvResult>> StartOtherGroupAsync(params NodeId[] voters)
+        public async Task<Replica<bool>> StartOtherGroupAsync(params NodeId[] voters)
         {
             var all = Leader.Raft.Configuration;
             var members = all.Members.Where(member => voters.Contains(member.Id));
             var founders = new Configuration(members, all.HighestId, all.Founding);
             var options = LabCluster.OptionsOf(all.Find(Leader.Raft.Id)!.Value, founders);
-            var replica = await _cluster.Leader.Node.StartGroupAsync(
-                new GroupId(1), options.Replica, new KvStateMachine(new KvOptions()));
+            var replica = await _cluster.Leader.Node.StartGroupAsync(new GroupId(1), options.Replica, new LargeState());
             await Rig.SleepAsync(_timeout);
             return replica;
         }
@@ -249,6 +309,14 @@ public sealed class LogSpillTests
 
         public bool HasLogged(string text) =>
             Rig.Lines.Exists(line => $"{line.State}".Contains(text, StringComparison.Ordinal));
+
+        private Task BeforeOpenAsync()
+        {
+            if (!HoldsNextOpen)
+                return Task.CompletedTask;
+            HoldsNextOpen = false;
+            return new TaskCompletionSource().Task;
+        }
 
         private static KvServerOptions WithSmallLog(KvServerOptions options) => options with
         {

@@ -238,7 +238,7 @@ public sealed class RaftNode : IDisposable
         {
             MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
             NodesReturn = _options.NodesReturn,
-            SpillsOfNode = () => _groups.Values.Select(each => each.Spill),
+            ReplicasOfNode = _groups.Values,
             WhyUnreachable = Links.WhyUnreachable,
             TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
             MayApply = entry => !keepsIncarnation || _incarnation?.MayApply(entry) != false,

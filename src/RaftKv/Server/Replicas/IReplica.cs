@@ -38,6 +38,9 @@ internal interface IReplica : IDisposable
     /// <summary>The entries that the replica keeps on the disk for followers.</summary>
     LogSpill Spill { get; }
 
+    /// <inheritdoc cref="ReplicaSnapshots{TResult}.UnsavedBytes"/>
+    long UnsavedSnapshotBytes { get; }
+
     /// <inheritdoc cref="CommitStall.Describe"/>
     string? DescribeStall(GroupId group);
 

@@ -9,7 +9,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class LogSpill(
     IReplicaLoop replica, Raft raft, SpillStore store, ReplicaOptions options, ReplicaNotices notices,
-    Func<DiskRoom> newRoom, Func<IEnumerable<LogSpill>> spillsOfNode)
+    Func<DiskRoom> newRoom, IEnumerable<IReplica> replicasOfNode)
 {
     /// <summary>The limit is divided into so many files, because only a whole file gives its room back.</summary>
     private const int Files = 16;
@@ -65,8 +65,8 @@ internal sealed class LogSpill(
     /// <summary>Deletes the spills of all the node's groups, largest first, until a snapshot surely fits.</summary>
     public async Task MakeRoomAsync(long snapshotBytes)
     {
-        var spills = spillsOfNode().Where(spill => spill.Bytes > 0).OrderByDescending(spill => spill.Bytes).ToArray();
-        foreach (var spill in spills)
+        var spills = replicasOfNode.Select(each => each.Spill).Where(spill => spill.Bytes > 0);
+        foreach (var spill in spills.OrderByDescending(spill => spill.Bytes).ToArray())
         {
             if (await newRoom().IsAmpleAsync(snapshotBytes))
                 return;
@@ -138,8 +138,9 @@ internal sealed class LogSpill(
     private async Task WriteAsync(LogIndex through, long fileBytes, long reservedBytes)
     {
         var log = raft.Log;
+        var bytesOfOthers = replicasOfNode.Where(each => each.Spill != this).Sum(each => each.UnsavedSnapshotBytes);
         // The node's log may grow by as much again before the next snapshot.
-        if (!await newRoom().IsAmpleAsync(reservedBytes + (2 * CompactionPolicy.MemoryOf(log))))
+        if (!await newRoom().IsAmpleAsync(reservedBytes + bytesOfOthers + (2 * CompactionPolicy.MemoryOf(log))))
             throw new DiskFullException(NoRoom);
         var recordBytes = Math.Max(Math.Min(options.Raft.MaxAppendBytes, WindowBytes), Sizes.SnapshotBlockBytes);
         var range = _range ?? SpilledRange.Before(log);

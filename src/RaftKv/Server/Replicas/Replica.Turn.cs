@@ -16,6 +16,8 @@ public sealed partial class Replica<TResult>
 
     LogSpill IReplica.Spill => Spill;
 
+    long IReplica.UnsavedSnapshotBytes => Snapshots.UnsavedBytes;
+
     IReplicaOwner IReplicaLoop.Owner => Owner;
 
     BackgroundWork IReplicaLoop.Background => Background;

@@ -61,7 +61,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _monitor = new TurnMonitor(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _monitor, peers, observer);
-        Spill = new(this, _raft, persister.Spill, options, Notices, NewRoom, peers.SpillsOfNode);
+        Spill = new(this, _raft, persister.Spill, options, Notices, NewRoom, peers.ReplicasOfNode);
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, recovered.Snapshot, Now, NewRoom);
         SnapshotTransfers = new(this, _raft, persister, options, peers, Notices, Spill, NewRoom);
         _installer = new(this, _raft, machine, persister, Snapshots);

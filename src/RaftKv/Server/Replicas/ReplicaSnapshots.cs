@@ -50,6 +50,10 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>How many of those have had no room.</summary>
     public int GivenUp { get; private set; }
 
+    /// <summary>The approximate rest of a full snapshot that is being saved, and that the node needs.</summary>
+    public long UnsavedBytes =>
+        _fullSave is var (cut, stateBytes, _) && !IsSavingOptional ? Math.Max(0, stateBytes - cut.WrittenBytes) : 0;
+
     /// <summary>How many snapshots and measurements have begun. Several in a row may cut the same entry.</summary>
     public int SavesBegun { get; private set; }
 
@@ -337,7 +341,7 @@ internal sealed class ReplicaSnapshots<TResult>(
             var state = optional ?? (isChanges ? machine.CutChanges() : machine.Cut());
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
             if (room is null)
-                await (isChanges ? spill.MakeRoomAsync(machine.StateBytes) : MakeRoomAsync());
+                await (isChanges ? spill.MakeRoomAsync(LogBytes) : MakeRoomAsync());
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;
             _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
