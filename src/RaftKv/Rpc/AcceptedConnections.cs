@@ -70,6 +70,8 @@ internal sealed class AcceptedConnections : IDisposable
     public string? FreeSlot() =>
         _all.Count < _options.MaxConnections + ReservedForServers
         || CloseLongestIdle(_all.Values.Where(static connection => connection.Kind != DiallerKind.Server))
+        // The new connection may be a member's, and servers that are no members may hold all reserved slots.
+        || CloseLongestIdle(_all.Values)
             ? null
             : Refuse($"all {_all.Count} connections are in use");
 

@@ -148,6 +148,23 @@ public sealed class ConnectionLimitTests : IDisposable
     }
 
     [Fact]
+    public void A_member_gets_a_connection_although_invented_servers_and_busy_clients_have_all_slots()
+    {
+        RpcChannel[] clients = [_world.Channel(), _world.Channel()];
+        foreach (var client in clients)
+            _ = client.CallAsync(RpcWorld.Put(1), RpcWorld.Second, default);
+        _world.Network.Deliver();
+        for (var id = 1000; id < 1064; id++)
+            Greeted(id);
+
+        var member = Greeted(2);
+
+        Assert.False(member.Other.IsClosed);
+        Assert.All(clients, client => Assert.True(client.IsOpen));
+        Assert.Equal(66, _world.Server.Accepted.Count);
+    }
+
+    [Fact]
     public void A_client_that_only_repeats_its_greeting_is_idle()
     {
         var (greeting, calling) = (Greeted(), Greeted());
