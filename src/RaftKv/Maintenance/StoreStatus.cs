@@ -33,6 +33,11 @@ internal class StoreStatus
     /// <summary>Whether a majority of the voters has answered in each group.</summary>
     public bool HasMajority => First.HasMajority && _shards.All(shard => shard.HasMajority);
 
+    /// <summary>What to do without a majority. A large store lacks one for minutes when all its nodes start.</summary>
+    public string AdviceWithoutMajority => First.Known.Any(server => server is { IsStarting: true, StartBytes: > 0 })
+        ? "Some nodes are still reading their data. Wait for them, and run the command again."
+        : ClusterStatus.WithoutMajority;
+
     /// <summary>Asks the endpoints of a Clerk, and then all nodes that they name.</summary>
     public Task AskAsync(Clerk clerk, CancellationToken cancellationToken) => clerk.OnLoopAsync(async () =>
     {

@@ -209,6 +209,19 @@ public sealed class StatusReportTests
     }
 
     [Fact]
+    public void Nobody_is_advised_to_recover_while_a_node_reads_its_data()
+    {
+        Answer("a:1", Server(1, Role.Follower));
+        Assert.Contains("raftkv recover", _report.AdviceWithoutMajority);
+
+        Answer("b:1", Server(2, Role.Follower) with { IsStarting = true, StartBytes = 9_500 });
+
+        Assert.False(_report.HasMajority);
+        Assert.StartsWith("Some nodes are still reading", _report.AdviceWithoutMajority);
+        Assert.DoesNotContain("recover", _report.AdviceWithoutMajority);
+    }
+
+    [Fact]
     public void Without_a_leader_the_report_shows_a_problem_and_no_lag()
     {
         Answer("a:1", Server(1, Role.Follower));

@@ -18,6 +18,6 @@ internal static class MajorityAdvice
         var status = new StoreStatus();
         await using var clerk = options.ConnectOnce(parsed, options.Addresses(parsed), _longestWait);
         await status.AskAsync(clerk, CancellationToken.None);
-        return status.HasMajority ? null : $"This command needs a majority. {ClusterStatus.WithoutMajority}";
+        return status.HasMajority ? null : $"This command needs a majority. {status.AdviceWithoutMajority}";
     }
 }

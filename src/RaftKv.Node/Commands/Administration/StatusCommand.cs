@@ -1,5 +1,4 @@
 using System.CommandLine;
-using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
@@ -26,7 +25,7 @@ internal static class StatusCommand
                 return ExitCode.Good;
             await parsed.InvocationConfiguration.Error.WriteLineAsync(problem);
             if (!report.HasMajority)
-                await parsed.InvocationConfiguration.Error.WriteLineAsync(ClusterStatus.WithoutMajority);
+                await parsed.InvocationConfiguration.Error.WriteLineAsync(report.AdviceWithoutMajority);
             return ExitCode.Failed;
         });
         return command;
