@@ -35,6 +35,11 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
             : !isAlone && failure.InnerException is ClerkException;
     }
 
+    /// <summary>A removed member delays no version of a class, and may still get the entry that begins one.</summary>
+    public bool IsRemovedAndTooOld(Exception failure) =>
+        failure is IOException && failure.Message.Contains("start the newer program", StringComparison.Ordinal)
+        && machine.Server?.Replica.Raft is { IsRemoved: true } raft && raft.ConfigurationIndex <= raft.CommitIndex;
+
     /// <summary>Fails the run if the node goes on after the error that its disk is reporting.</summary>
     public void RequireExit()
     {

@@ -133,7 +133,7 @@ internal sealed class KnownCluster
 
     /// <summary>The members can read a new entry, whatever release they run.</summary>
     /// <remarks>A member that is older than the recorded protocol has joined later, and is refused.</remarks>
-    public void RequireReadable(string replica, in LogEntry entry, Configuration readers, int recorded)
+    public void RequireReadable(string replica, in LogEntry entry, IEnumerable<Member> readers, int recorded)
     {
         if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
             && members.HasNotes && AllNodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
@@ -163,7 +163,7 @@ internal sealed class KnownCluster
     private static bool IsOlder(Machine node) => node.Protocol < ProtocolVersions.Supported.Newest;
 
     /// <summary>The machine with the oldest release among those that run a member.</summary>
-    private Machine? OldestOf(Configuration members) => AllNodes
-        .Where(node => members.Members.Any(member => ReplicaId.NodeOf(member.Id).Value == node.Id))
+    private Machine? OldestOf(IEnumerable<Member> members) => AllNodes
+        .Where(node => members.Any(member => ReplicaId.NodeOf(member.Id).Value == node.Id))
         .MinBy(node => node.Protocol);
 }

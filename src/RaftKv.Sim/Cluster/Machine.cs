@@ -351,7 +351,7 @@ internal sealed class Machine
         // A founder may learn only from its first leader that it has run before.
         if (failure is MissingStorageException refusal && Refused is not null)
             Refuse(refusal);
-        else if (Exits.HasCause(failure))
+        else if (Exits.HasCause(failure) || Exits.IsRemovedAndTooOld(failure))
             Exit(failure.Message);
         else if (DiskFullException.IsCauseOf(failure))
             _world.Fail(ExitCheck.Property, $"{Host} exits because of work that it can do without: {failure.Message}");

@@ -342,9 +342,10 @@ internal sealed class Site
         Insist(what, () =>
         {
             var hadFaults = HasFaults;
+            string[] leftEarlier = [.. machine.Files.Names];
             var isDone = Attempt(machine, 24 + (8 * Cluster.Shards), command);
             Promise.WholeOrNothing.Require(
-                isDone || hadFaults || !CommandFaults.IsDiskFull || machine.Files.Names.Count == 0,
+                isDone || hadFaults || !CommandFaults.IsDiskFull || machine.Files.Names.All(leftEarlier.Contains),
                 $"{what} leaves {string.Join(", ", machine.Files.Names)} on the full disk of {machine.Address}");
             var refusal =
                 machine.TryServe(Often("option") ? Cluster.Shards : 0, joins: false, Cluster.NamedBy(machine));

@@ -6,6 +6,9 @@ namespace RaftKv.Sim.Settings;
 /// <summary>The settings of <see cref="Faults.DirectoryFaults"/>.</summary>
 internal sealed record DirectorySettings
 {
+    /// <summary>The host of the other cluster's leader, see <see cref="HasSecondCluster"/>.</summary>
+    public const string SecondLeader = "second";
+
     public required StartCommand Command { get; init; }
 
     /// <summary>The mean time between two restarts of some members without their volumes.</summary>

@@ -265,6 +265,7 @@ internal sealed class StoreClient : RepeatingFaults
             OperationCanceledException => cancellation.IsCancellationRequested,
             ClerkRefusedException when DiskSize.IsRefusal(failure) =>
                 _cluster.Machines.Any(machine => machine.Size.Explains(failure)),
+            ClerkRefusedException when _configuration.Directories is { LosesClusterName: true } => job.AsksOneServer,
             // The operator may start a node with a wrong name.
             ClerkRefusedException => _configuration.Operator is not null
                 && (job.AsksOneServer || _cluster.Current.Nodes.Count == 1 || MayKnowOnlyMisnamedNode(job)),

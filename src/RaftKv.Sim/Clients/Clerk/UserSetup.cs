@@ -30,7 +30,8 @@ internal static class UserSetup
         void Certify(Machine machine) =>
             machine.Hooks.Networks.Add((network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn));
 
-        bool IsServer(string address) => cluster.Machines.Any(machine => machine.Address == address);
+        bool IsServer(string address) =>
+            address == DirectorySettings.SecondLeader || cluster.Machines.Any(machine => machine.Address == address);
     }
 
     /// <summary>Returns no task, so that an exception fails the seed.</summary>

@@ -34,7 +34,7 @@ internal sealed class ClusterGrowth(
 
     private void StartSecondCluster()
     {
-        _second = cluster.NewMachine("second", id: 1);
+        _second = cluster.NewMachine(DirectorySettings.SecondLeader, id: 1);
         var joiners = Enumerable.Range(configuration.Nodes + 1, settings.Joiners)
             .Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Learner));
         _second.Install(shards: 0, FirstStart.Founds(new Configuration([_second.Member, .. joiners])), others: []);

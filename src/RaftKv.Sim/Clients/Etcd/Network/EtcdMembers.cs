@@ -285,7 +285,9 @@ internal sealed class EtcdMembers
         var lacksLeader = call.RequiresLeader && MethodPaths.IsStream(call.Client.Exchange.Path)
             && raft.Leader == NodeId.None && raft.Term == served.Term && !call.Loop.IsPaused;
         (served.Term, served.LooksWithoutLeader) = (raft.Term, lacksLeader ? served.LooksWithoutLeader + 1 : 0);
-        if (served.LooksWithoutLeader > TimeoutsWithoutLeader * LooksPerTimeout)
+        // A start may have drawn a longer time-out than the seed's.
+        var stretch = Math.Max(1, raft.Options.ElectionTimeout / _electionTimeout);
+        if (served.LooksWithoutLeader > TimeoutsWithoutLeader * LooksPerTimeout * stretch)
             _run.Fail(EtcdProperties.HasLeader,
                 $"{call.Client.Exchange} goes on after {TimeoutsWithoutLeader} election time-outs without a leader");
         return false;
