@@ -10,8 +10,9 @@ internal sealed class ClusterStatus(int shard = 0)
 {
     /// <summary>The advice for a cluster without a majority.</summary>
     public const string WithoutMajority =
-        "Check the addresses, and start the nodes that are down: that loses nothing. If a majority is lost for good, "
-        + "`raftkv recover` makes a new cluster from the data of a node that has survived.";
+        "Check the addresses, and start the nodes that are down: that loses nothing. Large shards take minutes to "
+        + "load after a start. If a majority is lost for good, `raftkv recover` makes a new cluster from the data of a "
+        + "node that has survived.";
 
     private static readonly TimeSpan _stuck = TimeSpan.FromSeconds(1);
 
