@@ -112,8 +112,10 @@ public sealed class LogSpillTests
         Assert.Empty(await lab.ListSpillAsync());
     });
 
-    [Fact]
-    public void The_spill_outlasts_the_small_changes_of_a_large_group() => Run(async lab =>
+    [Theory]
+    [InlineData(1, true)]
+    [InlineData(LargeState.Bytes / 10, false)]
+    public void The_spill_outlasts_only_small_changes_of_a_large_group(long bytes, bool outlasts) => Run(async lab =>
     {
         using var hold = await lab.BeginRestoreAsync();
         await lab.WriteAsync(Keys / 2);
@@ -122,12 +124,13 @@ public sealed class LogSpillTests
         await lab.Rig.SleepAsync(_timeout);
         await other.ProposeAsync(new byte[1]);
 
-        lab.FreeBytes = LargeState.Bytes / 2;
+        lab.FreeBytes = LargeState.Bytes / 20;
+        lab.OtherState.ChangedBytes = bytes;
         other.Snapshots.TakeNow();
         await lab.Rig.SleepAsync(_timeout);
 
         Assert.Equal(other.Applied, other.Snapshots.Newest.Index);
-        Assert.NotEmpty(await lab.ListSpillAsync());
+        Assert.Equal(outlasts, (await lab.ListSpillAsync()).Any());
     });
 
     [Fact]
@@ -194,6 +197,8 @@ public sealed class LogSpillTests
 
         public long StateBytes => Bytes;
 
+        public long ChangedBytes { get; set; }
+
         public bool CanCutChanges => true;
 
         public bool Apply(LogIndex index, ReadOnlyMemory<byte> command) => true;
@@ -202,7 +207,7 @@ public sealed class LogSpillTests
 
         public ISnapshotCut Cut() => new PlainSnapshot(new byte[Keys * ValueBytes]);
 
-        public ISnapshotCut CutChanges() => new PlainSnapshot(1);
+        public ISnapshotCut CutChanges() => new PlainSnapshot(new byte[ChangedBytes]);
 
         public ISnapshotRestore BeginRestore() => new PlainSnapshot();
     }
@@ -235,6 +240,8 @@ public sealed class LogSpillTests
         /// <summary>Whether the next opening of a file never ends.</summary>
         public bool HoldsNextOpen { get; set; }
 
+        public LargeState OtherState { get; } = new();
+
         public int Restores { get; private set; }
 
         public Replica<KvResult> Leader => _cluster.Leader.Replica;
@@ -260,7 +267,7 @@ public sealed class LogSpillTests
             var members = all.Members.Where(member => voters.Contains(member.Id));
             var founders = new Configuration(members, all.HighestId, all.Founding);
             var options = LabCluster.OptionsOf(all.Find(Leader.Raft.Id)!.Value, founders);
-            var replica = await _cluster.Leader.Node.StartGroupAsync(new GroupId(1), options.Replica, new LargeState());
+            var replica = await _cluster.Leader.Node.StartGroupAsync(new GroupId(1), options.Replica, OtherState);
             await Rig.SleepAsync(_timeout);
             return replica;
         }

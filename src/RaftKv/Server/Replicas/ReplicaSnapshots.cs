@@ -303,6 +303,22 @@ internal sealed class ReplicaSnapshots<TResult>(
         await Task.Yield();
     }
 
+    /// <summary>Changes may be far longer than their log, as after Appends. So they make room as they grow.</summary>
+    private Func<Task> StepsOfChanges(ReplicaCut cut)
+    {
+        var roomBytes = LogBytes;
+        return async () =>
+        {
+            if (cut.WrittenBytes > roomBytes)
+            {
+                roomBytes = 2 * cut.WrittenBytes;
+                await spill.MakeRoomAsync(cut.WrittenBytes);
+            }
+
+            await EndStepAsync();
+        };
+    }
+
     /// <summary>Lets the core drop the entries that a saved snapshot replaces.</summary>
     private async Task CompactAsync(SnapshotId snapshot, bool isChanges)
     {
@@ -346,7 +362,8 @@ internal sealed class ReplicaSnapshots<TResult>(
                 return;
             _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
             persister.RenewSnapshotReaders(raft.IsReceivingSnapshot);
-            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, room);
+            var endStep = isChanges ? StepsOfChanges(cut) : EndStepAsync;
+            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, endStep, isChanges, room);
             if (replica.IsStopped)
                 return;
             optional?.Confirm();
