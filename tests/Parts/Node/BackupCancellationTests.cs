@@ -26,7 +26,7 @@ public sealed class BackupCancellationTests : IDisposable
             ["snapshot", command, ReleasedData.PathOf("fdd79b6.backup"), .. flags], output, output,
             new CancellationToken(canceled: true));
 
-        Assert.Equal((ExitCode.Failed, "Cancelled."), (code, output.ToString().Trim()));
+        Assert.Equal((ExitCode.Failed, "Cancelled."), (code, LastLineOf(output)));
         Assert.False(Directory.Exists(data));
     }
 
@@ -47,7 +47,10 @@ public sealed class BackupCancellationTests : IDisposable
         var code = await NodeCommandLine.RunAsync(
             [.. command.Split(' '), data], output, output, new CancellationToken(canceled: true));
 
-        Assert.Equal((ExitCode.Failed, "Cancelled."), (code, output.ToString().Trim()));
+        Assert.Equal((ExitCode.Failed, "Cancelled."), (code, LastLineOf(output)));
         Assert.All(files, file => Assert.Equal(file.Value, File.ReadAllBytes(_directory.File(file.Key))));
     }
+
+    /// <summary>The program first warns of the tests' own variables, such as RAFTKV_SEEDS.</summary>
+    private static string LastLineOf(StringWriter output) => $"{output}".Trim().Split(Environment.NewLine)[^1];
 }
