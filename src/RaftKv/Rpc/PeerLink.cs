@@ -128,6 +128,13 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
             _dialer.Send(report.Write(_frames));
     }
 
+    /// <inheritdoc cref="Send(ArrivalReport)"/>
+    public void Send(NodeReport report)
+    {
+        if (_dialer.IsReady && Version >= ProtocolVersions.WithReports)
+            _dialer.Send(report.Write(_frames));
+    }
+
     /// <summary>Sends an empty message to a service, if the peer is connected and has that protocol version.</summary>
     public void Notify(ServiceId service, int sinceVersion)
     {

@@ -25,6 +25,9 @@ public readonly record struct ServiceId(ushort Value)
 
     /// <summary>Takes each <see cref="ArrivalReport"/>. Since protocol 8.</summary>
     internal static ServiceId Arrivals => new(9);
+
+    /// <summary>Takes each <see cref="NodeReport"/>. Since protocol 10.</summary>
+    internal static ServiceId Reports => new(13);
 }
 
 /// <summary>The receiver of a frame within a node.</summary>

@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Checks;
 internal ref struct ReleasedCommand
 {
     /// <summary>The newest protocol version whose formats this reader has.</summary>
-    public const int LastFrozen = 9;
+    public const int LastFrozen = 10;
 
     private const int HasOptions = 0x80;
 

@@ -18,7 +18,7 @@ internal static class Leftovers
     private const int ConnectionsPerPeer = 10;
 
     // Beside these, a node may have a timer for each machine to which it connects.
-    private const int TimersOfNode = 8;
+    private const int TimersOfNode = 9;
     private const int TimersPerGroup = 3;
 
     /// <summary>Names one thing that a node should have given up; null if there is none.</summary>

@@ -82,7 +82,7 @@ public sealed class KvServerMeter : IDisposable
         _server.Replica.Storage.FlushSeconds = null;
         _server.Replica.Proposals.Seconds = null;
         ShareHistograms();
-        _server.Node.TimeSnapshotFlushes(null);
+        _server.Node.Files.Meter.SnapshotFlushes = null;
         _server.Meter = null;
         Meter.Dispose();
     }
@@ -185,9 +185,10 @@ public sealed class KvServerMeter : IDisposable
         Counter(
             "raftkv_snapshot_write_bytes_total", "Bytes written to snapshots.",
             () => _server.Node.BytesWritten.Snapshots, "By");
-        _server.Node.TimeSnapshotFlushes(Meter.CreateHistogram(
+        var snapshotFlushes = Meter.CreateHistogram(
             "etcd_disk_backend_commit_duration_seconds", "s", "Time to fsync a part of a snapshot.", null,
-            new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds }));
+            new InstrumentAdvice<double> { HistogramBucketBoundaries = _seconds });
+        _server.Node.Files.Meter.SnapshotFlushes = (snapshotFlushes, _server.Node.Time);
         Gauge(
             "raftkv_snapshot_bytes", "Size of the newest snapshot.",
             _stores.Sum(store => store.Replica.Snapshots.NewestBytes), "By");

@@ -123,6 +123,13 @@ internal sealed class PeerLinks(
     public void Send(NodeId server, ArrivalReport report) =>
         _links.Find(link => link.Server == server).Link?.Send(report);
 
+    /// <summary>Sends a report to each node that is connected.</summary>
+    public void Send(NodeReport report)
+    {
+        foreach (var entry in _links.ToArray())
+            entry.Link.Send(report);
+    }
+
     /// <summary>Why no message reaches a replica, or <see langword="null"/> if the connection works.</summary>
     public string? WhyUnreachable(NodeId replica)
     {

@@ -1,4 +1,3 @@
-using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -78,6 +77,8 @@ public sealed class RaftNode : IDisposable
         _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
+        Reports = new NodeReports(this);
+        Register(ServiceId.Reports, Reports);
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
         Register(ServiceId.Arrivals, busy);
@@ -143,13 +144,11 @@ public sealed class RaftNode : IDisposable
     internal RpcIdentity AsClient =>
         new(_options.ClusterId, NodeId.None) { PresentFounding = () => Founding, Incarnation = () => Incarnation };
 
-    /// <summary>Receives the time of each flush of a snapshot.</summary>
-    internal void TimeSnapshotFlushes(Histogram<double>? seconds) =>
-        Files.Meter.SnapshotFlushes = seconds is null ? null : (seconds, Time);
-
     internal NodeHealth Health { get; }
 
     internal HeapMonitor Heap { get; }
+
+    internal NodeReports Reports { get; }
 
     internal AuditLog Audit { get; }
 
@@ -254,6 +253,7 @@ public sealed class RaftNode : IDisposable
         _groups.Add(group, replica);
         _identity.Started(replica);
         Files.Guard(replica);
+        Reports.Start(options.Raft.ElectionTimeout);
         replica.Notices.Changed += () => _outages.Update(group, replica);
         if (keepsIncarnation)
         {
@@ -318,6 +318,7 @@ public sealed class RaftNode : IDisposable
         Links.Dispose();
         Health.Dispose();
         Heap.Dispose();
+        Reports.Dispose();
         _outages.Dispose();
         Files.Dispose();
     }
