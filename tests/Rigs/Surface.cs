@@ -27,7 +27,9 @@ internal static partial class Surface
     /// <summary>One line for each name. It begins with the kind of the name.</summary>
     public static async Task<SortedSet<string>> ListAsync()
     {
-        var (pages, metrics) = await ReadHttpPortAsync();
+        var (pages, ofPlainNode) = await ReadHttpPortAsync();
+        var (_, ofShards) = await ReadHttpPortAsync(shards: 1);
+        var metrics = ofPlainNode + ofShards;
         return new SortedSet<string>(
             [
                 .. Programs.SelectMany(program => Describe(program.Name, program.Root, [])),
@@ -52,9 +54,17 @@ internal static partial class Surface
         .Select(name => name.Groups[1].Value).Distinct().Order(StringComparer.Ordinal);
 
     /// <summary>The paths of a running node's HTTP port, and the text of its metrics.</summary>
-    public static async Task<(string[] Pages, string Metrics)> ReadHttpPortAsync()
+    public static async Task<(string[] Pages, string Metrics)> ReadHttpPortAsync(int shards = 0)
     {
-        var node = new LocalNode { HttpPort = LoopbackPorts.First(1) };
+        var node = new LocalNode
+        {
+            HttpPort = LoopbackPorts.First(1),
+            Configure = options =>
+            {
+                options.Shards = shards;
+                options.EtcdPort = shards > 0 ? 0 : options.EtcdPort;
+            },
+        };
         await node.InitializeAsync();
         try
         {

@@ -27,6 +27,8 @@ public sealed class SavedScheduleTests
         { "52048eb", "class" }, { "52048eb", "availability" },
         { "74d4547", "consensus" }, { "74d4547", "etcd" }, { "74d4547", "operations" }, { "74d4547", "operator" },
         { "74d4547", "class" }, { "74d4547", "availability" }, { "74d4547", "directories" },
+        { "63d0f2d", "consensus" }, { "63d0f2d", "etcd" }, { "63d0f2d", "operations" }, { "63d0f2d", "operator" },
+        { "63d0f2d", "class" }, { "63d0f2d", "availability" }, { "63d0f2d", "directories" }, { "63d0f2d", "crossed" },
     };
 
     [Theory]

@@ -51,6 +51,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("38d721e")]
     [InlineData("52048eb")]
     [InlineData("74d4547")]
+    [InlineData("63d0f2d")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -62,6 +63,26 @@ public sealed class LaterReleasesNodeTests : IDisposable
         await AssertEtcdDataAsync(files["expected.txt"], earlierRevision: 207, leaseId: -4660);
         var lowKey = await PostAsync("kv/range", """{"key":"AHplcm8="}""");
         Assert.Equal("first", Text(lowKey["kvs"]![0]!["value"]));
+    }
+
+    /// <summary>The leader was killed while a slow learner received its snapshot.</summary>
+    [Fact]
+    public async Task The_leader_with_a_spill_opens_with_its_keys_and_deletes_the_spill()
+    {
+        var files = Unpack("63d0f2d-spill");
+        var data = _directory.File("data");
+        Directory.Move(_directory.File("m1"), data);
+        var spill = Assert.Single(Directory.GetFiles(data, "*.0.tmp"));
+        using var node = StartEtcd("http://127.0.0.1:30441");
+        await AwaitReadinessAsync(node);
+
+        var all = await PostAsync("kv/range", """{"key":"AQ==","range_end":"AA=="}""");
+        var rows =
+            from pair in all["kvs"]!.AsArray()
+            let value = Text(pair["value"])
+            select $"{Text(pair["key"])}\t{string.Concat(value.Distinct())}\t{value.Length}";
+        Assert.Equal(ReleasedData.Rows(files["expected.txt"]), rows);
+        await Eventually.HoldsAsync("the spill is deleted", () => !File.Exists(spill));
     }
 
     [Theory]
@@ -104,6 +125,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("52048eb", true)]
     [InlineData("74d4547", false)]
     [InlineData("74d4547", true)]
+    [InlineData("63d0f2d", false)]
+    [InlineData("63d0f2d", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
