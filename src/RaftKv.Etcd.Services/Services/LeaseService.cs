@@ -44,8 +44,11 @@ internal sealed class LeaseService(Store store, CallAccess access)
         if (seconds > MaxTtl)
             throw EtcdException.Of(GrpcStatus.OutOfRange, "too large lease TTL");
         var time = TimeSpan.FromSeconds(Math.Max(seconds, MinTtl));
+        var began = store.Platform.Time.GetTimestamp();
         var result = await store.ExecuteAsync(KvRequest.GrantLease(time, id), cancellationToken);
-        return (result.Leases![0], result.Revision);
+        var lease = result.Leases![0];
+        _renewals.RenewIfLate(lease.Id, began);
+        return (lease, result.Revision);
     }
 
     private static long Seconds(TimeSpan time) => (long)time.TotalSeconds;

@@ -9,9 +9,16 @@ namespace RaftKv.Etcd.Services;
 /// Lets the renewals that reach this member together share an entry of the log. None waits for a timer or for an
 /// earlier entry, because a client may renew its leases one after the other. Each gets its own result after the commit.
 /// </summary>
+/// <remarks>
+/// A lease's time begins when the leader proposes its entry, but etcd's clients may count from the answer. So a late
+/// answer is followed by one more renewal, for which nobody waits.
+/// </remarks>
 internal sealed class Renewals(Store store)
 {
     private const int MostInEntry = 1 + KvLimits.HighestFurtherLeases;
+
+    /// <summary>The C++ client renews one second before the end. The other half of it is for the network.</summary>
+    private static readonly TimeSpan _lateAnswer = TimeSpan.FromMilliseconds(500);
 
     /// <summary>The replicas check an entry against one set of permissions.</summary>
     private static readonly EqualityComparer<IReadOnlyList<KvScan>> _samePermissions =
@@ -28,6 +35,34 @@ internal sealed class Renewals(Store store)
     /// <summary>Executes the renewal of one lease, whose permissions are checked.</summary>
     /// <exception cref="EtcdException">See <see cref="Store.ExecuteAsync"/>.</exception>
     public async ValueTask<Outcome> RenewAsync(KvRequest request, CancellationToken cancellationToken)
+    {
+        var began = store.Platform.Time.GetTimestamp();
+        var outcome = await RenewOnceAsync(request, cancellationToken);
+        if (outcome.Ttl > TimeSpan.Zero)
+            RenewIfLate(request.Lease, began);
+        return outcome;
+    }
+
+    /// <summary>Gives a lease its whole time from now on, if its grant or renewal has taken long.</summary>
+    /// <param name="lease">The lease, whose client is about to get its answer.</param>
+    /// <param name="began">The timestamp from before the grant or the renewal.</param>
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    public async void RenewIfLate(long lease, long began)
+    {
+        if (store.Platform.Time.GetElapsedTime(began) < _lateAnswer)
+            return;
+        Tracing.LeaveTrace();
+        try
+        {
+            await RenewOnceAsync(KvRequest.RenewLease(lease), CancellationToken.None);
+        }
+        catch (EtcdException)
+        {
+            // The lease keeps the time that it has, and its client's next renewal meets the cause.
+        }
+    }
+
+    private async ValueTask<Outcome> RenewOnceAsync(KvRequest request, CancellationToken cancellationToken)
     {
         var waiter = new Waiter(request);
         using var onCancel = cancellationToken.UnsafeRegister(

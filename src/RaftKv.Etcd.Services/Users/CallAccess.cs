@@ -1,6 +1,7 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Wire;
 
 namespace RaftKv.Etcd.Users;
 
@@ -24,8 +25,10 @@ internal sealed class CallAccess(Store store, UserRules rules)
         if (call.Access is not { } access)
             return request;
         access.Require(request);
-        await RequireLeasesAsync(request, request.Leases.Distinct(), call);
-        return access.Restrict(request);
+        var restricted = access.Restrict(request);
+        if (!IsRenewalThatReplicasCheck(restricted))
+            await RequireLeasesAsync(request, request.Leases.Distinct(), call);
+        return restricted;
     }
 
     /// <summary>
@@ -87,6 +90,14 @@ internal sealed class CallAccess(Store store, UserRules rules)
                 throw Access.Denied();
         }
     }
+
+    /// <summary>
+    /// A renewal must not wait for a read barrier: while the followers stall, the leader would end its lease first. The
+    /// replicas' check is enough if the command has all forbidden ranges, and the log's record binds every leader.
+    /// </summary>
+    private bool IsRenewalThatReplicasCheck(KvRequest request) =>
+        request is { Operation: KvOperation.KeepLease, Forbidden.Count: < KvLimits.HighestTransactionOperations }
+        && store.StateMachine.State.Format.Protocol >= ProtocolVersions.WithSharedRenewals;
 
     /// <summary>
     /// Finds the present permissions of a call that waits. Neither a new password nor the expiry of its token ends its

@@ -41,6 +41,8 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
             new LongWriteCheck(rig).Run();
         if (rig.Settings.Place == BottleneckPlace.MemberLinks)
             new LatencyCheck(rig).Run();
+        if (!rig.HasNarrowLinks && rig.Client is EtcdLoadClient client)
+            new StallCheck(rig, client).Run();
         new FullLoadCheck(rig).Run();
         // An older follower takes entries of this length for silence.
         if (rig.Settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false })

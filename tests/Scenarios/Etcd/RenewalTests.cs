@@ -5,6 +5,7 @@ using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Scenarios.Etcd.Users;
 using RaftKv.Scheduling;
+using RaftKv.Sim.Cluster;
 using RaftKv.Wire;
 using Xunit;
 
@@ -68,6 +69,59 @@ public sealed class RenewalTests
             await rig.SleepAsync(Rig.Moment / 5);
             Assert.All(calls, call => Assert.Equal(500, TtlOf(call)));
         });
+
+    [Fact]
+    public void Late_answers_share_one_more_entry_and_that_one_causes_no_other() =>
+        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        {
+            for (var id = 1; id <= 3; id++)
+                await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = 500 });
+            var entries = 0;
+            cluster.Leader.StateMachine.Applied +=
+                (_, command, _) => entries += command.Operation == KvOperation.KeepLease ? 1 : 0;
+            rig.Host.DiskFaults.LeastFlushTime = Rig.Ms(600);
+
+            LabCall[] calls = [Renew(member, 1), Renew(member, 2), Renew(member, 3), Renew(member, 404)];
+
+            await rig.UntilAsync(() => calls.All(call => call.Responses.Count > 0), Rig.Ms(5_000));
+            Assert.Equal([500, 500, 500, 0], calls.Select(TtlOf));
+            Assert.Equal(1, entries);
+            await rig.SleepAsync(Rig.Ms(10_000));
+            Assert.Equal(2, entries);
+        });
+
+    [Fact]
+    public void A_lease_that_is_revoked_behind_a_late_renewal_stays_revoked() =>
+        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        {
+            await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = 500 });
+            rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + Rig.Ms(600)).Ticks;
+            var renewal = Renew(member, 1);
+            await rig.SleepAsync(Rig.Ms(100));
+
+            await member.AskAsync<LeaseRevokeResponse>(new LeaseRevokeRequest { ID = 1 });
+
+            await rig.SleepAsync(Rig.Ms(1_000));
+            Assert.Equal(500, TtlOf(renewal));
+            Assert.All(cluster.Servers, server => Assert.False(server.StateMachine.State.Leases.Contains(1)));
+        });
+
+    [Fact]
+    public void The_renewal_of_a_user_enters_the_log_without_waiting_for_earlier_entries() => UsersLab.Run(async lab =>
+    {
+        await lab.AddUserAsync("eve", UsersLab.Owns("a"));
+        await lab.AsRootAsync(new LeaseGrantRequest { ID = 1, TTL = 500 });
+        // A read barrier waits until the put is applied.
+        lab.Server.Replica.HoldEntries(() => false);
+        lab.Begin(new PutRequest { Key = UsersLab.Bytes("b") }, "root");
+        await lab.Rig.SleepAsync(Rig.Ms(20));
+        var before = lab.Server.Replica.Raft.LastIndex;
+
+        lab.Begin(new LeaseKeepAliveRequest { ID = 1 }, "eve");
+
+        await lab.Rig.SleepAsync(Rig.Ms(20));
+        Assert.Equal(1, lab.Server.Replica.Raft.LastIndex - before);
+    });
 
     [Fact]
     public void Streams_that_do_not_read_hold_a_bounded_part_of_the_memory_and_delay_no_other() => MeteredMember.Run(

@@ -41,8 +41,19 @@ internal sealed class EtcdLoadClient(
         return true;
     }
 
-    public async Task<bool> RenewAsync(long lease) =>
-        await CallAsync(new LeaseKeepAliveRequest { ID = lease }) is LeaseKeepAliveResponse { TTL: > 0 };
+    public async Task<bool> RenewAsync(long lease) => await KeepAliveAsync(lease) > TimeSpan.Zero;
+
+    /// <returns>The id of the lease; 0 if the call fails.</returns>
+    public async Task<long> GrantAsync(TimeSpan ttl) =>
+        await CallAsync(new LeaseGrantRequest { TTL = (long)ttl.TotalSeconds }) is LeaseGrantResponse granted
+            ? granted.ID
+            : 0;
+
+    /// <returns>The time that the answer promises; zero if the lease has ended, and null if the call fails.</returns>
+    public async Task<TimeSpan?> KeepAliveAsync(long lease) =>
+        await CallAsync(new LeaseKeepAliveRequest { ID = lease }) is LeaseKeepAliveResponse renewed
+            ? TimeSpan.FromSeconds(renewed.TTL)
+            : null;
 
     /// <returns>The response; null if the call fails.</returns>
     private Task<IMessage?> CallAsync(IMessage request)
