@@ -10,35 +10,68 @@ namespace RaftKv.Node.Startup;
 
 /// <summary>
 /// A log whose newest lines are always in the file that the user has named, because a log shipper follows that name.
-/// When <c>etcd.log</c> is full, its lines move to <c>etcd_001.log</c>, the next time to <c>etcd_002.log</c>.
+/// When <c>etcd.log</c> is full, its lines move to one of its <see cref="LogArchives"/>. If they cannot, they stay.
 /// </summary>
-/// <param name="path">The full path of the file.</param>
-/// <param name="formatter">Writes a line.</param>
-/// <param name="maxBytes">The size at which the file is full.</param>
-/// <param name="filesKept">The number of files to keep, including the named one.</param>
-internal sealed class NamedLogFile(string path, ITextFormatter formatter, long maxBytes, int filesKept)
-    : ILogEventSink, IDisposable
+internal sealed class NamedLogFile : ILogEventSink, IDisposable
 {
     private readonly Lock _gate = new();
+    private readonly string _path;
+    private readonly ITextFormatter _formatter;
+    private readonly long _maxBytes;
+    private readonly LogArchives _archives;
     private FileStream? _file;
+
+    /// <summary>The length of the file when its last rotation failed; 0 if it has succeeded.</summary>
+    private long _unrotatedBytes;
     private bool _isDisposed;
+
+    /// <summary>Opens the file, and creates it if it is absent.</summary>
+    /// <param name="path">The full path of the file.</param>
+    /// <param name="formatter">Writes a line.</param>
+    /// <param name="maxBytes">The size at which the file is full.</param>
+    /// <param name="filesKept">The number of files to keep, including the named one.</param>
+    public NamedLogFile(string path, ITextFormatter formatter, long maxBytes, int filesKept)
+    {
+        _path = path;
+        _formatter = formatter;
+        _maxBytes = maxBytes;
+        _archives = new LogArchives(path, filesKept - 1);
+        IsPipe = !Open().CanSeek;
+    }
+
+    /// <summary>Whether a write may wait for a reader, as with a FIFO or a terminal.</summary>
+    public bool IsPipe { get; }
 
     /// <inheritdoc/>
     public void Emit(LogEvent logEvent)
     {
         using var line = new StringWriter(CultureInfo.InvariantCulture);
-        formatter.Format(logEvent, line);
+        _formatter.Format(logEvent, line);
         lock (_gate)
         {
             if (_isDisposed)
                 return;
-            if (Open() is { CanSeek: true, Length: var bytes } && bytes >= maxBytes)
-                Rotate();
-            var file = Open();
-            // Another program may have truncated the file, as logrotate's copytruncate does.
-            if (file.CanSeek)
-                file.Seek(0, SeekOrigin.End);
-            file.Write(Encoding.UTF8.GetBytes(line.ToString()));
+            if (!IsPipe)
+            {
+                RotateIfFull();
+                // Another program may have truncated the file, as logrotate's copytruncate does.
+                Open().Seek(0, SeekOrigin.End);
+            }
+
+            Open().Write(Encoding.UTF8.GetBytes(line.ToString()));
+        }
+    }
+
+    /// <summary>Writes a line for a caller that is not Serilog, and reports a failure as Serilog would.</summary>
+    public void TryEmit(LogEvent logEvent)
+    {
+        try
+        {
+            Emit(logEvent);
+        }
+        catch (Exception failure) when (IsFileError(failure))
+        {
+            SelfLog.WriteLine("Cannot write to {0}: {1}", _path, failure.Message);
         }
     }
 
@@ -56,41 +89,50 @@ internal sealed class NamedLogFile(string path, ITextFormatter formatter, long m
 
     private FileStream Open()
     {
-        if (_file is null)
-        {
-            PrivateFiles.Prepare(path);
-            _file = new FileStream(path, FileMode.OpenOrCreate, FileAccess.Write, FileShare.Read, bufferSize: 0);
-        }
-
-        return _file;
-    }
-
-    private void Rotate()
-    {
-        _file?.Dispose();
-        _file = null;
+        if (_file is not null)
+            return _file;
+        PrivateFiles.Prepare(_path);
         try
         {
-            var numbers = ArchiveNumbers();
-            var next = numbers.LastOrDefault() + 1;
-            MoveLinesTo(ArchivePath(next));
-            foreach (var number in numbers.Append(next).SkipLast(filesKept - 1))
-                File.Delete(ArchivePath(number));
+            // Opened only for writing, a FIFO would wait for its reader, and fail when that restarts.
+            return _file = OpenFor(FileAccess.ReadWrite);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            return _file = OpenFor(FileAccess.Write);
+        }
+
+        FileStream OpenFor(FileAccess access) =>
+            new(_path, FileMode.OpenOrCreate, access, FileShare.Read, bufferSize: 0);
+    }
+
+    private void RotateIfFull()
+    {
+        var bytes = Open().Length;
+        if (bytes < _unrotatedBytes)
+            _unrotatedBytes = 0;
+        if (bytes - _unrotatedBytes < _maxBytes)
+            return;
+        try
+        {
+            _archives.Add(MoveLinesTo);
+            _unrotatedBytes = 0;
         }
         catch (Exception failure) when (IsFileError(failure))
         {
-            SelfLog.WriteLine("Cannot rotate {0}, so it starts again empty: {1}", path, failure.Message);
-            Open().SetLength(0);
+            _unrotatedBytes = Open().Length;
+            SelfLog.WriteLine("Cannot rotate {0}, so the log keeps growing: {1}", _path, failure.Message);
         }
     }
 
     /// <summary>Prefers a rename, after which a shipper can still read the last lines from its open file.</summary>
     private void MoveLinesTo(string archive)
     {
+        _file?.Dispose();
+        _file = null;
         if (!TryRename(archive))
         {
-            PrivateFiles.Prepare(archive);
-            File.Copy(path, archive, overwrite: true);
+            CopyTo(archive);
             Open().SetLength(0);
         }
         else if (!OperatingSystem.IsWindows())
@@ -102,11 +144,11 @@ internal sealed class NamedLogFile(string path, ITextFormatter formatter, long m
 
     private bool TryRename(string archive)
     {
-        if (new FileInfo(path).LinkTarget is not null)
+        if (new FileInfo(_path).LinkTarget is not null)
             return false;
         try
         {
-            File.Move(path, archive, overwrite: true);
+            File.Move(_path, archive, overwrite: true);
             return true;
         }
         catch (Exception failure) when (IsFileError(failure))
@@ -116,22 +158,18 @@ internal sealed class NamedLogFile(string path, ITextFormatter formatter, long m
         }
     }
 
-    private string ArchivePath(long number) => string.Create(
-        CultureInfo.InvariantCulture, $"{Path.ChangeExtension(path, null)}_{number:000}{Path.GetExtension(path)}");
-
-    /// <summary>The numbers of the earlier files, oldest first.</summary>
-    private List<long> ArchiveNumbers()
+    private void CopyTo(string archive)
     {
-        List<long> numbers = [];
-        foreach (var file in Directory.EnumerateFiles(Path.GetDirectoryName(path)!))
+        try
         {
-            var digits = Path.GetFileNameWithoutExtension(file).Split('_')[^1];
-            if (long.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
-                && file == ArchivePath(number))
-                numbers.Add(number);
+            PrivateFiles.Prepare(archive);
+            File.Copy(_path, archive, overwrite: true);
         }
-
-        numbers.Sort();
-        return numbers;
+        catch (IOException) when (File.Exists(archive))
+        {
+            // Half a copy would only take the rest of a full disk.
+            File.Delete(archive);
+            throw;
+        }
     }
 }

@@ -105,7 +105,8 @@ internal sealed class NodeHost : IDisposable
         RequireCertificates(settings?.PeerTls ?? options.Tls());
         RequireCertificates(settings?.ClientTls);
         using var events = new RecentEvents();
-        using var logging = NodeLogging.Create(options, events, settings?.LogOutputs);
+        using var logging = NodeLogging.Create(
+            options, events, settings?.LogOutputs, createsFolders: settings is { RotatesLog: true });
         var log = logging.CreateLogger("RaftKv.Node");
         NodeLog.Starting(log, Release.Version);
         RuntimeSettings.Log(log);

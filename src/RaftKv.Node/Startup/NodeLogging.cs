@@ -30,9 +30,11 @@ internal static class NodeLogging
     /// <param name="options">Where to write, and how much.</param>
     /// <param name="another">Receives the messages, too.</param>
     /// <param name="outputs">etcd's <c>--log-outputs</c>: files, or names of the console. Default: the console.</param>
+    /// <param name="createsFolders">Whether the folders of those files are created if they are missing.</param>
     /// <exception cref="IOException">The log directory or a file is not writable.</exception>
     public static ILoggerFactory Create(
-        NodeOptions options, ILoggerProvider another, IReadOnlyList<string>? outputs = null)
+        NodeOptions options, ILoggerProvider another, IReadOnlyList<string>? outputs = null,
+        bool createsFolders = false)
     {
         outputs ??= ["default"];
         var configuration = new LoggerConfiguration().MinimumLevel.Is(LevelConvert.ToSerilogLevel(options.LogLevel));
@@ -43,11 +45,7 @@ internal static class NodeLogging
             : new MessageTemplateTextFormatter(FileLine, CultureInfo.InvariantCulture);
         var maxBytes = (long)options.LogFileMegabytes << 20;
         foreach (var file in outputs.Except([.. _consoles, "/dev/null"]))
-        {
-            RequireAppendable(file);
-            configuration.WriteTo.Sink(
-                new NamedLogFile(Path.GetFullPath(file), formatter, maxBytes, options.LogFilesKept));
-        }
+            configuration.WriteTo.Sink(OpenOutput(file, createsFolders, formatter, maxBytes, options.LogFilesKept));
 
         if (options.LogDirectory.Length > 0)
         {
@@ -78,12 +76,16 @@ internal static class NodeLogging
         return console;
     }
 
-    private static void RequireAppendable(string file)
+    private static ILogEventSink OpenOutput(
+        string file, bool createsFolder, ITextFormatter formatter, long maxBytes, int filesKept)
     {
         try
         {
-            PrivateFiles.Prepare(file);
-            File.AppendAllText(file, "");
+            var path = Path.GetFullPath(file);
+            if (createsFolder)
+                PrivateFiles.CreateDirectory(Path.GetDirectoryName(path) ?? path);
+            var log = new NamedLogFile(path, formatter, maxBytes, filesKept);
+            return log.IsPipe ? new ConsoleQueue(log.TryEmit) : log;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

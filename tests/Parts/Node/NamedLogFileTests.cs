@@ -18,13 +18,18 @@ public sealed class NamedLogFileTests : IDisposable
     [Fact]
     public void Older_lines_move_to_numbered_files_and_only_those_are_deleted()
     {
-        File.WriteAllText(_directory.File("etcd_007.log"), "of an earlier run");
-        File.WriteAllText(_directory.File("etcd_1.log"), "foreign");
+        File.WriteAllText(_directory.File("etcd_002.log"), "foreign");
+        File.WriteAllText(_directory.File("etcd_20260101.log"), "dated");
 
         FillWith("one", "two");
         FillWith("three", "four");
 
-        Assert.Equal(["etcd.log four", "etcd_009.log two", "etcd_010.log three", "etcd_1.log foreign"], LastWords());
+        string[] expected =
+        [
+            "etcd.log four", "etcd_002.log foreign", "etcd_003.log two", "etcd_004.log three",
+            "etcd_20260101.log dated",
+        ];
+        Assert.Equal(expected, LastWords());
     }
 
     [UnixFact]
@@ -52,21 +57,35 @@ public sealed class NamedLogFileTests : IDisposable
         Assert.DoesNotContain("one", File.ReadAllText(Log));
     }
 
-    [Fact]
-    public void A_file_whose_lines_cannot_move_starts_again()
+    [UnixFact]
+    public void A_file_whose_lines_cannot_move_keeps_them()
     {
-        Directory.CreateDirectory(_directory.File("etcd_001.log"));
+        // A name has at most 255 bytes, so not even root can create the archive.
+        var log = _directory.File(new string('e', 250) + ".log");
 
-        FillWith("one", "two");
+        Fill(log, ["one", "two", "three"]);
 
-        Assert.EndsWith("two", Assert.Single(File.ReadAllLines(Log)));
+        Assert.Equal(["one", "two", "three"], File.ReadLines(log).Select(line => line.Split(' ')[^1]));
+    }
+
+    [Fact]
+    public void A_missing_folder_is_created_only_on_request()
+    {
+        string[] outputs = [Path.Combine(_directory.Path, "logs", "etcd.log")];
+
+        Fails.With<IOException>("--log-outputs", () => NodeLogging.Create(new(), NullLoggerProvider.Instance, outputs));
+        NodeLogging.Create(new(), NullLoggerProvider.Instance, outputs, createsFolders: true).Dispose();
+
+        Assert.True(File.Exists(outputs[0]));
     }
 
     /// <summary>Logs each word at the end of a line that fills a file.</summary>
-    private void FillWith(params string[] words)
+    private void FillWith(params string[] words) => Fill(Log, words);
+
+    private static void Fill(string file, string[] words)
     {
         var options = new NodeOptions { LogFileMegabytes = 1, LogFilesKept = 3 };
-        using var logging = NodeLogging.Create(options, NullLoggerProvider.Instance, [Log]);
+        using var logging = NodeLogging.Create(options, NullLoggerProvider.Instance, [file]);
         var log = logging.CreateLogger("test");
         foreach (var word in words)
             NodeLog.Remark(log, word.PadLeft(1 << 20));
@@ -74,6 +93,7 @@ public sealed class NamedLogFileTests : IDisposable
 
     private IEnumerable<string> LastWords() =>
         from file in Directory.GetFiles(_directory.Path).Order(StringComparer.Ordinal)
+        where !file.EndsWith(".archives", StringComparison.Ordinal)
         let text = File.ReadAllText(file).TrimEnd()
         select $"{Path.GetFileName(file)} {text[(text.LastIndexOf(' ') + 1)..]}";
 }

@@ -128,6 +128,20 @@ public sealed class SurroundingsTests : IDisposable
         Assert.Contains("auditors", await File.ReadAllTextAsync(log));
     }
 
+    [LinuxFact]
+    public async Task A_log_that_is_a_fifo_gets_its_lines_when_its_reader_comes()
+    {
+        var fifo = _directory.File("fifo");
+        using var member = StartInShell($"mkfifo {fifo}", $"--log-outputs=stdout,{fifo}");
+        await member.PrintsAsync(Serves);
+
+        using var reader = new StreamReader(new FileStream(fifo, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));
+        var lines = reader.ReadToEndAsync();
+
+        Assert.Equal(ExitCode.Good, await member.EndAsync());
+        Assert.Contains(Serves, await lines);
+    }
+
     [Theory]
     [InlineData("clients", "")]
     [InlineData("peers", "dialer.crt")]

@@ -56,6 +56,7 @@ internal static class EtcdFlags
         .. Used("log-level=info", "`debug`, `info`, `warn`, `error`, `panic` or `fatal`."),
         .. Used("log-format", "`json` or `console`. Without it: `console`."),
         .. Used("log-outputs=default", "Files. `default`, `stdout`, `stderr`, `systemd/journal`: standard output."),
+        .. Used("enable-log-rotation?=false", "Create the folders of those files. The node rotates them in any case."),
         .. Used("version?=false", "Print the version of etcd that this program stands for, and exit."),
 
         .. Logged(
@@ -96,7 +97,7 @@ internal static class EtcdFlags
             "etcd ignores it, too."),
         .. Logged("metrics enable-pprof?", "All metrics are always served, and there are no profiles of Go."),
         .. Logged(
-            "logger log-output log-package-levels debug? enable-log-rotation? log-rotation-config-json "
+            "logger log-output log-package-levels debug? log-rotation-config-json "
                 + "+warning-apply-duration~ +warning-unary-request-duration~",
             "RaftKv has its own log."),
         .. Logged(

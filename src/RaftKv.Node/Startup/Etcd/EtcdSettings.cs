@@ -85,6 +85,9 @@ internal sealed class EtcdSettings
     /// <summary>The files and streams that get the log.</summary>
     public IReadOnlyList<string> LogOutputs => _flags.Items("log-outputs");
 
+    /// <summary>Whether etcd would rotate its log. It then creates the log's folder.</summary>
+    public bool RotatesLog => _flags.IsOn("enable-log-rotation");
+
     /// <summary>TLS between members; <see langword="null"/>: none.</summary>
     public TlsOptions? PeerTls { get; }
 
