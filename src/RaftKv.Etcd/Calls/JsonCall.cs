@@ -145,34 +145,14 @@ internal sealed class JsonCall : HttpCall
     {
         try
         {
-            return _parser.Parse(QuoteNumbers(json), parser.ParseFrom(ByteString.Empty).Descriptor);
+            var request = parser.ParseFrom(ByteString.Empty).Descriptor;
+            return _parser.Parse(JsonSpellings.Normalize(json, request), request);
         }
         catch (Exception malformed) when (
             malformed is InvalidProtocolBufferException or InvalidJsonException or InvalidOperationException)
         {
             throw Malformed(malformed.Message);
         }
-    }
-
-    /// <summary>The parser reads a number as a double, which rounds ids. It reads a number in quotes exactly.</summary>
-    private static string QuoteNumbers(in ReadOnlySequence<byte> json)
-    {
-        var text = new StringBuilder();
-        var reader = new Utf8JsonReader(json);
-        long copied = 0;
-        while (reader.Read())
-        {
-            // The number of an enum must have no quotes.
-            if (reader.TokenType != JsonTokenType.Number || reader.TryGetInt32(out _))
-                continue;
-            text.Append(Encoding.UTF8.GetString(json.Slice(copied, reader.TokenStartIndex - copied))).Append('"');
-            copied = reader.BytesConsumed;
-            text.Append(Encoding.UTF8.GetString(json.Slice(reader.TokenStartIndex, copied - reader.TokenStartIndex)));
-            text.Append('"');
-        }
-
-        var rest = Encoding.UTF8.GetString(json.Slice(copied));
-        return copied == 0 ? rest : text.Append(rest).ToString();
     }
 
     /// <summary>The status code for a JSON client.</summary>

@@ -24,6 +24,27 @@ public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Theory]
+    [InlineData("""{"request_range": null, "request_put": {"key": "+/8=", "value": "+/8=", "lease": null}}""")]
+    [InlineData("""{"requestPut": {"key": "-_8=", "value": "-_8"}, "requestTxn" : null }""")]
+    [InlineData("""{"request_put": {"key": "+/8", "value": "\u002B\/8", "unknown": [{"key": "-"}, null]}}""")]
+    public async Task Each_spelling_of_a_transaction_has_the_same_effect(string operation)
+    {
+        await node.PostAsync("v3/kv/put", """{"key": "+/8=", "value": "YQ=="}""");
+        const string Compare = """{"key": "+/8=", "target": "VALUE", "version": null, "value": "YQ", "lease": null}""";
+
+        var (status, _) = await node.PostAsync(
+            "v3/kv/txn", $$"""{"compare": [{{Compare}}], "success": [{{operation}}], "failure": null}""");
+
+        Assert.Equal(200, status);
+        var (_, found) = await node.PostAsync("v3/kv/range", """{"key": "+/8="}""");
+        Assert.Equal([0xFB, 0xFF], RangeResponse.Parser.ParseJson(found).Kvs.Single().Value.ToByteArray());
+    }
+
+    [Fact]
+    public async Task The_body_null_is_an_empty_request() =>
+        Assert.Equal(200, (await node.PostAsync("v3/lease/leases", "null")).Status);
+
+    [Theory]
     [InlineData("""{"key":"YQ==","lease":1e400}""")]
     [InlineData("""{"key":"YQ==","lease":9223372036854775808}""")]
     [InlineData("""{"key":"YQ==","lease":1.5}""")]
