@@ -14,6 +14,16 @@ internal static class CollectorSettings
 
     private const string BudgetVariable = "DOTNET_GCGen0MaxBudget";
 
+    /// <summary>The memory of the container, or else of the machine. The runtime tells only a share of it.</summary>
+    public static long MachineBytes
+    {
+        get
+        {
+            var percent = GC.GetConfigurationVariables().GetValueOrDefault("GCHighMemPercent") as long?;
+            return GC.GetGCMemoryInfo().HighMemoryLoadThresholdBytes * 100 / (percent > 0 ? percent.Value : 90);
+        }
+    }
+
     /// <summary>
     /// Starts this program again in the same process, with the runtime's own settings. Returns if that was done, or if
     /// the system cannot do this.

@@ -24,10 +24,11 @@ internal static class RuntimeSettings
         }
 
         var heapBytes = NodeMemory.LimitBytes;
-        if (Warning(Limit, heapBytes, heapBytes, Variables.Read) is { } ofLimit)
+        var machineBytes = CollectorSettings.MachineBytes;
+        if (Warning(Limit, heapBytes, heapBytes, machineBytes, Variables.Read) is { } ofLimit)
             NodeLog.Remark(log, ofLimit);
         if (settings.GetValueOrDefault(Percent) is long percent
-            && Warning(Percent, percent, heapBytes, Variables.Read) is { } ofPercent)
+            && Warning(Percent, percent, heapBytes, machineBytes, Variables.Read) is { } ofPercent)
             NodeLog.Remark(log, ofPercent);
     }
 
@@ -35,22 +36,41 @@ internal static class RuntimeSettings
     /// <param name="setting">The name of the variable, without its prefix.</param>
     /// <param name="inForce">The value that the runtime uses.</param>
     /// <param name="heapBytes">The memory that the heap may take.</param>
+    /// <param name="machineBytes">The memory of the machine, or of the container.</param>
     /// <param name="read">Reads an environment variable.</param>
-    public static string? Warning(string setting, long inForce, long heapBytes, Func<string, string?> read)
+    public static string? Warning(
+        string setting, long inForce, long heapBytes, long machineBytes, Func<string, string?> read)
     {
         var variable = read($"DOTNET_{setting}") is null ? $"COMPlus_{setting}" : $"DOTNET_{setting}";
         if (read(variable) is not { } value)
             return null;
         var digits = value.StartsWith("0x", StringComparison.OrdinalIgnoreCase) ? value[2..] : value;
         var isNumber = long.TryParse(digits, NumberStyles.HexNumber, CultureInfo.InvariantCulture, out var wanted);
+        var given = $"{variable}={value}";
+        if (isNumber && WhyNoLimit(setting, wanted, machineBytes) is { } reason)
+            return $"{given} limits nothing: it is hexadecimal, and means {reason}.{AdviceForDecimal(setting, value)}";
         if (isNumber && (wanted == 0 || wanted == inForce))
             return null;
 
-        var given = $"{variable}={value}";
         var warning = $"{given} is not in force: the heap may take {heapBytes >> 20} MiB.";
         if (!isNumber)
             return $"{warning} Write only hexadecimal digits, without a unit.";
         var correct = $"DOTNET_{setting}={digits.Trim()}";
         return given == correct ? warning : $"{warning} If the store fits into that limit, write {correct}.";
     }
+
+    private static string? WhyNoLimit(string setting, long wanted, long machineBytes)
+    {
+        if (setting == Percent)
+            return wanted >= 100 ? $"{wanted} %" : null;
+        // The figure for the machine is rounded.
+        return wanted >> 20 > (machineBytes >> 20) + 1
+            ? $"{wanted >> 20} MiB, but this machine or container has {machineBytes >> 20} MiB"
+            : null;
+    }
+
+    private static string AdviceForDecimal(string setting, string value) =>
+        long.TryParse(value, CultureInfo.InvariantCulture, out var meant)
+            ? $" If you mean {meant} in decimal, and the store fits into that limit, write DOTNET_{setting}={meant:X}."
+            : "";
 }
