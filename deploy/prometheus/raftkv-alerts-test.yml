@@ -225,3 +225,33 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: raftkv, instance: d }
             exp_annotations: { summary: "d saw 15 changes of the leader in 15 minutes" }
+
+  - name: a second store neither hides the trouble of the first, nor gets its alerts
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raftkv",cluster="ill",instance="a"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="ill",instance="b"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="ill",instance="c"}', values: "0x70" }
+      - { series: 'up{job="raftkv",cluster="well",instance="a"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="well",instance="b"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="well",instance="c"}', values: "1x70" }
+      - { series: 'raftkv_shards{job="raftkv",cluster="ill",instance="a"}', values: "8x70" }
+      - { series: 'raftkv_shards{job="raftkv",cluster="well",instance="a"}', values: "8x70" }
+      - { series: 'raftkv_shards_led{job="raftkv",cluster="ill",instance="a"}', values: "4x70" }
+      - { series: 'raftkv_shards_led{job="raftkv",cluster="well",instance="a"}', values: "8x70" }
+      - { series: 'raftkv_shards_without_spare_voter{job="raftkv",cluster="ill",instance="a"}', values: "4x70" }
+      - { series: 'raftkv_shards_without_spare_voter{job="raftkv",cluster="well",instance="a"}', values: "0x70" }
+      - { series: 'etcd_server_proposals_committed_total{job="raftkv",cluster="ill",instance="a"}', values: "99999x70" }
+      - { series: 'etcd_server_proposals_committed_total{job="raftkv",cluster="well",instance="a"}', values: "5x70" }
+      - { series: 'etcd_server_proposals_applied_total{job="raftkv",cluster="well",instance="a"}', values: "5x70" }
+      - { series: 'raftkv_last_backup_timestamp_seconds{job="raftkv",cluster="ill",instance="a"}', values: "-200000x70" }
+      - { series: 'raftkv_last_backup_timestamp_seconds{job="raftkv",cluster="well",instance="a"}', values: "0x70" }
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="RaftKvNodeDown",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvMajorityInDanger",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvShardsDown",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvShardsInDanger",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvNoBackup",cluster="ill"}', value: 1 }

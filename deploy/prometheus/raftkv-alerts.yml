@@ -1,4 +1,5 @@
 # Alerts for RaftKv. docs/operate/monitoring.md has a runbook entry for each one.
+# If the job has several stores, give the targets of each their own label "cluster".
 groups:
   - name: raftkv
     rules:
@@ -12,10 +13,12 @@ groups:
       - alert: RaftKvMajorityInDanger
         # A majority of n voters is floor(n / 2) + 1. Learners do not count, whether they are up or down.
         expr: >-
-          sum by (job) (
-            up{job="raftkv"} unless on (job, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
-          <= 1 + floor(count by (job) (
-            up{job="raftkv"} unless on (job, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
+          sum by (job, cluster) (
+            up{job="raftkv"}
+            unless on (job, cluster, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
+          <= 1 + floor(count by (job, cluster) (
+            up{job="raftkv"}
+            unless on (job, cluster, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
           / 2)
         for: 3m
         labels: { severity: critical }
@@ -37,15 +40,16 @@ groups:
       - alert: RaftKvShardsDown
         # Counting leaders also finds a shard without any running copy. Nodes before release 0.10.0 report no count.
         expr: >-
-          max by (job) (raftkv_shards{job="raftkv"}) - sum by (job) (raftkv_shards_led{job="raftkv"}) > 0
-          unless on (job) (etcd_server_has_leader{job="raftkv"} unless raftkv_shards{job="raftkv"})
+          max by (job, cluster) (raftkv_shards{job="raftkv"})
+          - sum by (job, cluster) (raftkv_shards_led{job="raftkv"}) > 0
+          unless on (job, cluster) (etcd_server_has_leader{job="raftkv"} unless raftkv_shards{job="raftkv"})
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "No node leads {{ $value }} of the shards"
 
       - alert: RaftKvShardsInDanger
-        expr: sum by (job) (raftkv_shards_without_spare_voter{job="raftkv"}) > 0
+        expr: sum by (job, cluster) (raftkv_shards_without_spare_voter{job="raftkv"}) > 0
         for: 3m
         labels: { severity: critical }
         annotations:
@@ -86,8 +90,8 @@ groups:
 
       - alert: RaftKvNodeLags
         expr: >-
-          max by (job) (etcd_server_proposals_committed_total{job="raftkv"})
-          - on (job) group_right ()
+          max by (job, cluster) (etcd_server_proposals_committed_total{job="raftkv"})
+          - on (job, cluster) group_right ()
           etcd_server_proposals_applied_total{job="raftkv"} > 10000
           unless (etcd_server_is_learner{job="raftkv"} == 1 and raftkv_shard_copies{job="raftkv"})
         for: 5m
@@ -135,7 +139,8 @@ groups:
 
       - alert: RaftKvNoBackup
         expr: >-
-          time() - max by (job) (max_over_time(raftkv_last_backup_timestamp_seconds{job="raftkv"}[3d])) > 2 * 86400
+          time() - max by (job, cluster) (max_over_time(raftkv_last_backup_timestamp_seconds{job="raftkv"}[3d]))
+          > 2 * 86400
         for: 1h
         labels: { severity: warning }
         annotations:
