@@ -141,6 +141,7 @@ spec:
             httpGet: { path: "/readyz?voter=true", port: http }
             timeoutSeconds: 5
           resources:
+            # Enough for 700,000 keys of 40 bytes with values of 200 bytes. See docs/operate/sizing.md.
             requests: { cpu: 500m, memory: 1Gi }
             limits: { memory: 1Gi }
       volumes:

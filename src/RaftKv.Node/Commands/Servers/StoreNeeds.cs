@@ -7,7 +7,7 @@ namespace RaftKv.Node.Commands;
 /// <param name="MemoryBytes">The memory of the member's container, by the rule of docs/operate/sizing.md.</param>
 internal readonly record struct StoreNeeds(long QuotaBytes, long MemoryBytes)
 {
-    private const double MemoryPerResidentByte = 2.5;
+    private const double MemoryPerResidentByte = 3.5;
     private const long BaseMemoryBytes = 64L << 20;
     private const long MinMemoryBytes = 300L << 20;
 
