@@ -48,7 +48,8 @@ public sealed class VerdictTests
 
             // Between the two changes of its clock's rate, the server takes one step that the trace shows.
             Assert.Contains(traces, trace => Regex.IsMatch(
-                trace.Output, @"(n\d) +clock +rate 1000/1\n.*\n.*\1 +clock +rate 1/1\n.*\1 +state +Candidate"));
+                trace.Output.ReplaceLineEndings("\n"),
+                @"(n\d) +clock +rate 1000/1\n.*\n.*\1 +clock +rate 1/1\n.*\1 +state +Candidate"));
         }
     }
 

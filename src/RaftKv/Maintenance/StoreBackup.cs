@@ -142,6 +142,12 @@ internal static class StoreBackup
         IDisk disk, string name, Action<KvStateMachine>? inspect = null, KvOptions? options = null)
     {
         using var backup = await BackupFile.OpenAsync(disk, name);
+        return await VerifyAsync(backup, inspect, options);
+    }
+
+    private static async Task<IReadOnlyList<VerifiedPart>> VerifyAsync(
+        BackupFile backup, Action<KvStateMachine>? inspect, KvOptions? options)
+    {
         var parts = new List<VerifiedPart>();
         foreach (var (shard, file) in backup.Parts)
         {
@@ -193,7 +199,7 @@ internal static class StoreBackup
                 $"The backup has shards, so the ids of nodes must be below {ReplicaId.Limit}, unlike "
                 + $"{founders.HighestId.Value}.");
         if (backup.Shards > 0)
-            placement ??= new RestorePlacement(await VerifyAsync(source, name, options: options.KeyValue), founders);
+            placement ??= new RestorePlacement(await VerifyAsync(backup, inspect: null, options.KeyValue), founders);
         var controllerBump = StoreRestart.ControllerBump(backup.MapVersion, revisionBump);
         // Without a map, the first leader gives all shards to all nodes. Older releases restore the same cluster then.
         var map = placement is { IsEverywhere: false } ? placement.ToMap(controllerBump + 1).Encode() : null;
