@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Google.Protobuf;
+using RaftKv.Diagnostics;
 using RaftKv.Etcd.Exit;
 using RaftKv.Scheduling;
 
@@ -40,6 +41,9 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
     public async Task<EtcdException?> RunAsync(Method method, EtcdServices? services)
     {
         using var span = http.EnterTrace(method);
+        // A stream may stay open for months, so its work must not grow one trace.
+        if (method.IsStream && span is { Recorded: true })
+            Tracing.LeaveTrace();
         if (!method.IsStream)
         {
             _request = await http.ReadAsync(method.Parser, further: null, http.Cancellation);

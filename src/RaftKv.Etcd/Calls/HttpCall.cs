@@ -120,7 +120,9 @@ internal abstract class HttpCall : IDisposable
         if (!Tracing.IsWanted)
             return null;
         var headers = _features.GetRequiredFeature<IHttpRequestFeature>().Headers;
-        return ActivityContext.TryParse(headers.FirstValue("traceparent"), null, isRemote: true, out var parent)
+        // Several headers with this name are one list.
+        string? state = headers["tracestate"];
+        return Tracing.TryParse(headers.FirstValue("traceparent"), state, out var parent)
             ? Tracing.Enter(method.Path.TrimStart('/'), parent)
             : null;
     }

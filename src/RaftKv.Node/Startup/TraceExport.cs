@@ -21,7 +21,15 @@ internal static class TraceExport
     private const string TracesProtocol = "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL";
     private const string TracesHeaders = "OTEL_EXPORTER_OTLP_TRACES_HEADERS";
     private const string TracesTimeout = "OTEL_EXPORTER_OTLP_TRACES_TIMEOUT";
+    private const string Sampler = "OTEL_TRACES_SAMPLER";
+    private const string SamplerRatio = "OTEL_TRACES_SAMPLER_ARG";
     private const int DefaultTimeoutMs = 10_000;
+
+    private static readonly string[] _samplers =
+    [
+        "always_on", "always_off", "traceidratio",
+        "parentbased_always_on", "parentbased_always_off", "parentbased_traceidratio",
+    ];
 
     /// <param name="warn">Is told, on any thread, of wrong variables and of traces that do not arrive.</param>
     /// <returns>Ends the export; <see langword="null"/> if there is none.</returns>
@@ -53,6 +61,7 @@ internal static class TraceExport
             var options = new OtlpExporterOptions();
             Override(options);
             options.TimeoutMilliseconds = ReadTimeout(warn);
+            CheckSampler(warn);
             if (TraceExporter.TryCreate(options, warn) is { } exporter)
                 return Build(exporter);
             var variable = InForce(TracesHeaders, Headers)?.Variable;
@@ -92,6 +101,22 @@ internal static class TraceExport
         }
 
         return DefaultTimeoutMs;
+    }
+
+    /// <summary>The library silently takes its default for a wrong value, and then traces everything.</summary>
+    private static void CheckSampler(Action<string> warn)
+    {
+        if (Variables.Read(Sampler) is not { } sampler)
+            return;
+        var needsRatio = sampler.EndsWith("traceidratio", StringComparison.OrdinalIgnoreCase);
+        if (!_samplers.Contains(sampler, StringComparer.OrdinalIgnoreCase))
+            warn($"{Sampler} is ignored, because it must be one of {string.Join(", ", _samplers)}.");
+        else if (needsRatio && !IsRatio(Variables.Read(SamplerRatio)))
+            warn($"{SamplerRatio} must be a number from 0 to 1, such as 0.01. The sampler takes 1.");
+
+        static bool IsRatio(string? text) => text is null
+            || (double.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var ratio)
+                && ratio is >= 0 and <= 1);
     }
 
     private static void Override(OtlpExporterOptions options)

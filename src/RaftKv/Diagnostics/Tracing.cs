@@ -21,6 +21,9 @@ public static class Tracing
     /// <summary>The length of an id in the format of W3C Trace Context.</summary>
     private const int IdBytes = 55;
 
+    /// <summary>The longest <c>tracestate</c> that W3C Trace Context wants everybody to pass on.</summary>
+    private const int LongestState = 512;
+
     private static readonly ActivitySource _source = new(SourceName);
 
     /// <summary>Takes the place of the process's source on this thread. Only the simulator sets it.</summary>
@@ -61,6 +64,13 @@ public static class Tracing
     internal static Activity? Enter(string name, ActivityContext parent) =>
         Source.StartActivity(name, ActivityKind.Server, parent);
 
+    /// <summary>Reads the two headers of W3C Trace Context. A state that is too long is left out.</summary>
+    internal static bool TryParse(string? parent, string? state, out ActivityContext context) =>
+        ActivityContext.TryParse(parent, IfShort(state), isRemote: true, out context);
+
+    /// <summary>The <c>tracestate</c> that goes with <see cref="IdOf"/>; <see langword="null"/>: none.</summary>
+    internal static string? StateOf(Activity span) => IfShort(span.TraceStateString);
+
     /// <summary>Leaves the caller's trace for the rest of an async method, and for the work that it starts.</summary>
     internal static void LeaveTrace()
     {
@@ -85,9 +95,12 @@ public static class Tracing
 
     /// <summary>Continues a trace from another process.</summary>
     /// <param name="parent">The <see cref="Activity.Id"/> of the span there.</param>
-    internal static Activity? Continue(ReadOnlySpan<byte> parent) =>
+    /// <param name="state">Its <see cref="StateOf"/>.</param>
+    internal static Activity? Continue(ReadOnlySpan<byte> parent, ReadOnlySpan<byte> state) =>
         IsWanted && parent.Length == IdBytes
-        && ActivityContext.TryParse(Encoding.ASCII.GetString(parent), null, isRemote: true, out var context)
+        && TryParse(Encoding.ASCII.GetString(parent), Encoding.ASCII.GetString(state), out var context)
             ? Start("serve", ActivityKind.Server, context)
             : null;
+
+    private static string? IfShort(string? state) => state is { Length: > 0 and <= LongestState } ? state : null;
 }

@@ -168,7 +168,8 @@ internal sealed class RpcChannel : IKvChannel
             return Failed(RpcOutcome.NotSent, "its release lacks etcd's rules; upgrade all nodes");
         if (command.Request.IsOfEtcd && LacksEtcdRules)
             command = command with { Request = command.Request with { IsOfEtcd = false, Forbidden = null } };
-        if (!CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group))
+        var withState = command.Trace is not null && _current.Dialer.Version >= ProtocolVersions.WithTraceState;
+        if (!CommandCodec.TryWrite(_frames, correlation, command, out var frame, out var problem, group, withState))
             return Failed(RpcOutcome.TooLarge, problem);
         if (IsLongPoll(command))
             _current.LongPolls.Add(correlation, timeout.First);

@@ -17,9 +17,11 @@ internal static class CommandCodec
     /// <param name="frame">The whole frame. Valid until the writer creates the next one.</param>
     /// <param name="problem">Why the command cannot be sent, as text for the user.</param>
     /// <param name="group">The group that has the store.</param>
+    /// <param name="withTraceState">Whether the server knows <see cref="ProtocolVersions.WithTraceState"/>.</param>
     public static bool TryWrite(
         FrameWriter frames, ulong correlation, KvCommand command,
-        out ReadOnlySpan<byte> frame, [NotNullWhen(false)] out string? problem, GroupId group = default)
+        out ReadOnlySpan<byte> frame, [NotNullWhen(false)] out string? problem, GroupId group = default,
+        bool withTraceState = false)
     {
         var message = new Protocol.Command
         {
@@ -29,6 +31,7 @@ internal static class CommandCodec
             FirstUnacknowledged = command.FirstUnacknowledged.Value,
             Consistency = (Protocol.Command.Types.Consistency)command.Consistency,
             TraceParent = command.Trace is { } span ? Tracing.IdOf(span) ?? "" : "",
+            TraceState = withTraceState && command.Trace is not null ? Tracing.StateOf(command.Trace) ?? "" : "",
         };
         var bytes = message.CalculateSize();
         problem = bytes > frames.MaxBodyBytes
@@ -69,6 +72,7 @@ internal static class CommandCodec
         var (clientId, requestId) = (reader.Fixed(2), (ulong)reader.Number(3));
         var (firstUnacknowledged, consistency) = ((ulong)reader.Number(4), reader.SmallNumber(5));
         var traceParent = reader.Bytes(6);
+        var traceState = reader.Bytes(7);
         if (!reader.IsAtEnd || !hasRequest)
             error = $"a command of {body.Length} bytes is malformed, or from a newer protocol version";
         else if (firstUnacknowledged > requestId)
@@ -80,7 +84,7 @@ internal static class CommandCodec
                 request, new ClientId(clientId), new RequestId(requestId), new RequestId(firstUnacknowledged))
             {
                 Consistency = (ReadConsistency)consistency,
-                Trace = traceParent.IsEmpty ? null : Tracing.Continue(traceParent)?.WithMethod(request.Method),
+                Trace = Tracing.Continue(traceParent, traceState)?.WithMethod(request.Method),
             };
         return error;
     }

@@ -12,6 +12,9 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose servers accept traced requests.</summary>
     public const int WithTraces = 3;
 
+    /// <summary>The first version whose commands have the state of a trace. The log does not record it.</summary>
+    public const int WithTraceState = 10;
+
     /// <summary>The first version whose servers know the limits and the rules of etcd's requests.</summary>
     public const int WithEtcdRules = 4;
 

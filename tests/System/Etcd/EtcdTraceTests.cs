@@ -12,6 +12,7 @@ namespace RaftKv.SystemTests.Etcd;
 public sealed class EtcdTraceTests : IDisposable
 {
     private const string Parent = "1212121212121212";
+    private const string State = "ot=th:8,vendor=a";
     private const string Range = "/etcdserverpb.KV/Range";
 
     private readonly TemporaryDirectory _directory = new();
@@ -58,6 +59,33 @@ public sealed class EtcdTraceTests : IDisposable
     }
 
     [UnixFact]
+    public async Task The_spans_of_a_call_have_its_tracestate()
+    {
+        var trace = new string('3', 32);
+        using var process = await StartAsync([]);
+
+        await PostAsync("kv/put", """{"key": "aw=="}""", $"00-{trace}-{Parent}-01");
+        await process.EndAsync();
+
+        var spans = _collector.Spans.Where(span => span.Trace == trace).ToArray();
+        Assert.Contains(spans, span => span.Name == "write to log");
+        Assert.All(spans, span => Assert.Equal(State, span.State));
+    }
+
+    [UnixFact]
+    public async Task The_renewals_of_a_stream_are_not_part_of_its_trace()
+    {
+        var trace = new string('4', 32);
+        using var process = await StartAsync([]);
+
+        await PostAsync("lease/keepalive", """{"ID": 1}""", $"00-{trace}-{Parent}-01");
+        await process.EndAsync();
+
+        Assert.EndsWith("LeaseKeepAlive", Assert.Single(_collector.Spans, span => span.Trace == trace).Name);
+        Assert.Contains(_collector.Spans, span => span is { Name: "KeepLease", Parent: "" });
+    }
+
+    [UnixFact]
     public async Task A_member_warns_once_of_a_collector_that_refuses_it_and_prints_no_header()
     {
         _collector.Status = 401;
@@ -90,13 +118,16 @@ public sealed class EtcdTraceTests : IDisposable
         return process;
     }
 
-    private async Task PutAsync(string traceParent)
+    private Task PutAsync(string traceParent) => PostAsync("kv/put", """{"key": "aw=="}""", traceParent);
+
+    private async Task PostAsync(string method, string request, string traceParent)
     {
         using var handler = new SocketsHttpHandler { UseProxy = false };
         using var http = new HttpClient(handler);
-        using var body = new StringContent("""{"key": "aw=="}""");
+        using var body = new StringContent(request);
         http.DefaultRequestHeaders.Add("traceparent", traceParent);
-        using var response = await http.PostAsync(new Uri($"http://{_member.ClientAddress}/v3/kv/put"), body);
+        http.DefaultRequestHeaders.Add("tracestate", State);
+        using var response = await http.PostAsync(new Uri($"http://{_member.ClientAddress}/v3/{method}"), body);
         response.EnsureSuccessStatusCode();
     }
 }

@@ -54,8 +54,7 @@ internal sealed class TraceCollector : IDisposable
                     {
                         lock (_spans)
                             _spans.Add(new Span(
-                                Hex(span, 1), Hex(span, 2), Hex(span, 4),
-                                Parts(span, 5).Select(System.Text.Encoding.UTF8.GetString).Single()));
+                                Hex(span, 1), Hex(span, 2), Hex(span, 4), Text(span, 5), Text(span, 3)));
                     }
                 }
 
@@ -71,6 +70,9 @@ internal sealed class TraceCollector : IDisposable
 
     private static string Hex(byte[] message, int field) =>
         string.Concat(Parts(message, field).Select(Convert.ToHexString));
+
+    private static string Text(byte[] message, int field) =>
+        string.Concat(Parts(message, field).Select(System.Text.Encoding.UTF8.GetString));
 
     /// <summary>The fields with this number that contain bytes.</summary>
     private static List<byte[]> Parts(byte[] message, int field)
@@ -89,5 +91,5 @@ internal sealed class TraceCollector : IDisposable
     }
 
     /// <summary>A span. The ids are hexadecimal, and the parent of the first span of a trace is empty.</summary>
-    internal sealed record Span(string Trace, string Id, string Parent, string Name);
+    internal sealed record Span(string Trace, string Id, string Parent, string Name, string State);
 }

@@ -58,6 +58,23 @@ public sealed class TraceTests
     }
 
     [Theory]
+    [InlineData("parent_based_always_off", "1", "OTEL_TRACES_SAMPLER is ignored.* parentbased_always_off")]
+    [InlineData("parentbased_traceidratio", "0,01", "OTEL_TRACES_SAMPLER_ARG must be a number")]
+    [InlineData("traceidratio", "5", "OTEL_TRACES_SAMPLER_ARG must be a number")]
+    [InlineData("ParentBased_TraceIdRatio", "0.01", "^$")]
+    public void A_wrong_sampler_gets_a_warning(string sampler, string ratio, string message)
+    {
+        using var collector = new TraceCollector();
+        using var variables = new EnvironmentVariables(
+            ("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", $"{collector.Endpoint}v1/traces"),
+            ("OTEL_TRACES_SAMPLER", sampler), ("OTEL_TRACES_SAMPLER_ARG", ratio));
+        using var error = new StringWriter();
+        using var export = TraceExport.Start(error.WriteLine);
+        Assert.NotNull(export);
+        Assert.Matches(message, $"{error}");
+    }
+
+    [Theory]
     [InlineData("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", "collector:4317", "TRACES_ENDPOINT must be a URL")]
     [InlineData("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/json", "must be grpc or http/protobuf")]
     [InlineData("OTEL_EXPORTER_OTLP_HEADERS", "Authorization: Bearer secret", "OTLP_HEADERS must have the form")]

@@ -26,6 +26,8 @@ internal static partial class ReferencePage
         ["OTEL_EXPORTER_OTLP_TIMEOUT"] = "The timeout of an export, in milliseconds.",
         ["OTEL_EXPORTER_OTLP_TRACES_HEADERS"] = "Overrides the general headers.",
         ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT"] = "Overrides the general timeout.",
+        ["OTEL_TRACES_SAMPLER"] = "[Which requests are traced](../operate/traces.md#trace-only-some-requests).",
+        ["OTEL_TRACES_SAMPLER_ARG"] = "The share of the requests for a sampler with a ratio, from 0 to 1.",
         ["OTEL_TRACES_EXPORTER"] = "No traces are sent if it is set and does not name `otlp`.",
         ["RAFTKV_SIM_CACHE"] = "The folder for the simulator's copies of the .NET runtime.",
         ["XDG_CACHE_HOME"] = "Without `RAFTKV_SIM_CACHE`, the copies go to `raftkv-sim` in this folder.",
