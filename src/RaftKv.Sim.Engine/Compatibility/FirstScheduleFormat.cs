@@ -21,7 +21,7 @@ internal static class FirstScheduleFormat
             throw new JsonException("It has no configuration.");
         var programs = file["programs"].Deserialize<ProgramOptions>(ScheduleJson.Options);
         if (file["programs"] is JsonObject options)
-            (options["date"], options["hasFirstRules"]) = ("2000-01-01T00:00:00Z", true);
+            options["date"] = "2000-01-01T00:00:00Z";
         if (flat.Remove("electionTimeout", out var timeScale))
             flat["timeScale"] = timeScale;
         flat["failsFlushes"] = programs?.Faults.HasFlag(FaultKinds.Flushes) ?? true;

@@ -21,7 +21,7 @@ internal static class Outages
             or DbException { IsTransient: true }
             or (IOException and not (FileNotFoundException or DirectoryNotFoundException))
             or HttpRequestException { StatusCode: null or >= HttpStatusCode.InternalServerError }
-        || (Behaviours.Current.ExcusesOutages && _ofPackages.Contains(problem.GetType().FullName))
+        || _ofPackages.Contains(problem.GetType().FullName)
         || (problem.InnerException is { } cause && Explain(cause));
 
     /// <summary>The same for an exception that ends a process.</summary>

@@ -31,8 +31,8 @@ internal sealed class ProgramProcess
 
     private readonly List<Carrier> _blocked = [];
     private readonly object?[] _statics = HookTable.NewStatics();
-    private readonly FrameworkStatics _frameworkStatics;
-    private readonly PendingLookups? _lookups = Behaviours.Current.IsolatesFramework ? new() : null;
+    private readonly FrameworkStatics _frameworkStatics = new();
+    private readonly PendingLookups _lookups = new();
     private readonly SendOrPostCallback _runItem;
     private readonly Action<object?> _runItemInside;
     private long _nextItemTicks = long.MinValue;
@@ -52,8 +52,7 @@ internal sealed class ProgramProcess
         Console = new ProcessConsole(this);
         Signals = new ProcessSignals(this);
         Start = new StartWatch(Scheduler);
-        FailedStart = host.JudgesFailedStarts ? new FailedStart(this) : null;
-        _frameworkStatics = host.Context.SharedStatics ?? new FrameworkStatics();
+        FailedStart = host.IsClient ? null : new FailedStart(this);
         Threads = new ProcessThreads(this);
         Pool = new ProcessPool(this, RunItem);
         Initializers = new TypeInitializers(this, _statics);
@@ -101,7 +100,7 @@ internal sealed class ProgramProcess
     public Scheduler Scheduler => Host.World.Scheduler;
 
     /// <summary>The clock by which the program's time-outs end, in ticks of 100 ns.</summary>
-    public long NowTicks => Behaviours.Current.WaitsFollowHostClock ? Clock.ElapsedTicks : Scheduler.NowTicks;
+    public long NowTicks => Clock.ElapsedTicks;
 
     /// <summary>Null in a seed without the fault <c>threads</c>.</summary>
     public Preemption? Preemption { get; }
@@ -140,9 +139,6 @@ internal sealed class ProgramProcess
 
     /// <summary>The time from the start of the world to that of the process.</summary>
     public long StartTicks { get; }
-
-    /// <summary>How often the program has read a clock since it last gave way.</summary>
-    public int ClockReadings { get; set; }
 
     /// <summary>This process's <see cref="Environment.ExitCode"/>. The runtime holds that of the current one.</summary>
     public int ExitCode => Current == this ? Environment.ExitCode : _exitCode;
@@ -202,7 +198,6 @@ internal sealed class ProgramProcess
             Fail(failure);
         }
 
-        Threads.EndWork();
         SynchronizationContext.SetSynchronizationContext(Loop);
         LockHooks.Released();
         Pool.StartQueued();
@@ -314,7 +309,7 @@ internal sealed class ProgramProcess
     /// <summary>Timers do not queue behind busy threads, which may compute until a timer cancels them.</summary>
     private void OfferItem(object? item)
     {
-        if (Behaviours.Current.LimitsPool && item?.GetType() != _timerQueue)
+        if (item?.GetType() != _timerQueue)
             Pool.RunOrQueue(item);
         else
             RunItem(item);
@@ -322,7 +317,7 @@ internal sealed class ProgramProcess
 
     private void RunItem(object? item)
     {
-        var loop = Behaviours.Current.LimitsPool ? ParallelLoop.Of(this, item) : null;
+        var loop = ParallelLoop.Of(this, item);
         if (loop?.TryBegin(item!) == false)
             return;
         Run(_runItemInside, item);
@@ -332,7 +327,6 @@ internal sealed class ProgramProcess
 
     private void MakeCurrent()
     {
-        ClockReadings = 0;
         Preemption?.BeginTurn();
         if (Current == this)
             return;
@@ -342,6 +336,6 @@ internal sealed class ProgramProcess
         HookTable.SetStatics(_statics);
         _frameworkStatics.Activate();
         Sqlite?.Activate();
-        _lookups?.Activate();
+        _lookups.Activate();
     }
 }

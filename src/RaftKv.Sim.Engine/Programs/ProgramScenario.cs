@@ -28,7 +28,7 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
     {
         Mode = settings.Faults.Delivery,
         Conditions = new LinkConditions { Break = settings.Faults.Break },
-        IsLikeLinux = options.Behaviours.HasLinuxTcp && settings.Faults.Delivery != DeliveryMode.Adversarial,
+        IsLikeLinux = settings.Faults.Delivery != DeliveryMode.Adversarial,
     };
 
     internal override bool HasThreads => true;
@@ -52,8 +52,7 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
     protected override ScenarioSettings Draw(IDecisions choose)
     {
         var faults = FaultSettings.Draw(choose, options.Faults) with { Duration = options.Duration };
-        if (options.Behaviours.StallsMessages)
-            faults = MessageStalls.MakeRoom(faults, choose);
+        faults = MessageStalls.MakeRoom(faults, choose);
         return new() { Faults = StopFaults.AddTo(faults, options.Faults, choose) };
     }
 

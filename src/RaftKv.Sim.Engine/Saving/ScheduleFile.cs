@@ -85,7 +85,7 @@ internal sealed record ScheduleFile
             else if (format != ThisFormat)
                 throw new InvalidDataException($"{path} has format {format}; this program reads {ThisFormat}.");
             if (content["programs"] is JsonObject options)
-                FormerRules.AddTo(options);
+                FormerRules.Convert(options);
             var read = content.Deserialize<ScheduleFile>(ScheduleJson.Options)!;
             // On Windows, release 0.4.0 wrote backslashes.
             var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each.Replace('\\', '/'), FolderOf(path)));

@@ -121,8 +121,8 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
             ReleasedSimulator.PathOf("program.json"), ClusterScenario.Instance).Programs!;
 
         Assert.StartsWith("2026-12-31T12:00:00", result.Trace.First(line => line.Kind == TraceKind.Output).Text);
-        Assert.Equal((ProgramOptions.DefaultDate, false), (saved.Date, saved.HasFirstRules));
-        Assert.Equal((2000, true), (released.Date?.Year, released.HasFirstRules));
+        Assert.Equal(ProgramOptions.DefaultDate, saved.Date);
+        Assert.Equal(2000, released.Date?.Year);
     }
 
     [ProgramTheory]

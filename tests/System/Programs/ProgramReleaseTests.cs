@@ -23,9 +23,6 @@ public sealed class ProgramReleaseTests
 
         Assert.Equal(file.Violates, result.Property);
         Assert.Contains("node2 went back", result.Violation, StringComparison.Ordinal);
-        // The framework's code is part of a program's run, so another runtime may have another hash.
-        if (Environment.Version == new Version(10, 0, 12))
-            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
     }
 
     [ProgramFact]
@@ -37,40 +34,33 @@ public sealed class ProgramReleaseTests
         var result = (file.Schedule with { Scenario = scenario }).Run();
 
         Assert.Equal(file.Violates, result.Property);
-        if (Environment.Version == new Version(10, 0, 12))
-            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
     }
 
-    /// <summary>Today, the first would have more time, and the others would pass.</summary>
-    [ProgramTheory]
-    [InlineData("8a6ae6b", "late.json", "has not ended 60 s after")]
-    [InlineData("8a6ae6b", "sigterm.json", "TaskCanceledException")]
-    [InlineData("dd800ef", "guarded.json", "has ended with exit code 1")]
-    public void A_schedule_of_a_release_keeps_its_rules(string release, string name, string violation)
+    [ProgramFact]
+    public void A_schedule_of_a_release_keeps_its_time_for_recovery()
     {
-        var file = ScheduleFile.Read(ReleasedSchedules.PathOf(name, release), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(ReleasedSchedules.PathOf("late.json", "8a6ae6b"), ClusterScenario.Instance);
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
 
         var result = (file.Schedule with { Scenario = scenario }).Run();
 
-        Assert.Contains(violation, result.Violation, StringComparison.Ordinal);
-        if (Environment.Version == new Version(10, 0, 12))
-            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
+        Assert.Contains("has not ended 60 s after", result.Violation, StringComparison.Ordinal);
     }
 
-    /// <summary>Today, its parallel loop would take few threads, and pass.</summary>
-    [ProgramFact]
-    public void A_schedule_of_a_release_keeps_its_threads()
+    /// <summary>Two programs obey SIGTERM during their start, and the third has a parallel loop.</summary>
+    [ProgramTheory]
+    [InlineData("8a6ae6b", "sigterm.json", "Programs")]
+    [InlineData("dd800ef", "guarded.json", "Programs")]
+    [InlineData("52048eb", "threads.json", "Threads")]
+    public void A_false_alarm_of_a_release_runs_and_passes(string release, string name, string project)
     {
-        var file = ScheduleFile.Read(ReleasedSchedules.PathOf("threads.json", "52048eb"), ClusterScenario.Instance);
-        var program = SampleRunTests.ProgramOf("tests/Fixtures/Threads");
+        var file = ScheduleFile.Read(ReleasedSchedules.PathOf(name, release), ClusterScenario.Instance);
+        var program = SampleRunTests.ProgramOf($"tests/Fixtures/{project}");
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => program));
 
         var result = (file.Schedule with { Scenario = scenario }).Run();
 
-        Assert.Equal(file.Violates, result.Property);
-        if (Environment.Version == new Version(10, 0, 12))
-            Assert.Equal(file.TraceHash, $"{result.TraceHash:x32}");
+        Assert.Null(result.Violation);
     }
 
     [ProgramFact]

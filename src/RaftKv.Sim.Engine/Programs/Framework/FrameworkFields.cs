@@ -70,8 +70,8 @@ internal static class FrameworkFields
     ];
 
     /// <summary>
-    /// The sources of identifiers that programs see or send, if <see cref="Behaviours.HasIdentifiersPerProcess"/>.
-    /// Shared ones would be drawn only in a worker's first seed, and count on in the next.
+    /// The sources of identifiers that programs see or send. Shared ones would be drawn only in a worker's first seed,
+    /// and count on in the next.
     /// </summary>
     private static readonly (string Type, string Fields)[] _identifiers =
     [
@@ -91,10 +91,9 @@ internal static class FrameworkFields
         (meters as List<Meter>)?.RemoveAll(meter => meter.Name == "System.Runtime");
         var instruments = meters.SelectMany(meter => ListOf<Instrument>(typeof(Meter), meter, "_instruments"));
         var sources = ListOf<ActivitySource>(typeof(ActivitySource), null, "s_activeSources");
-        var holders = Behaviours.Current.HasIdentifiersPerProcess ? _holders.Concat(_identifiers) : _holders;
         return
         [
-            .. holders.SelectMany(StaticsOf).Select(field => (field, default(object))),
+            .. _holders.Concat(_identifiers).SelectMany(StaticsOf).Select(field => (field, default(object))),
             .. Of([AppDomain.CurrentDomain], "ProcessExit", "DomainUnload"),
             .. Of(AssemblyLoadContext.All, "_resolving", "_resolvingUnmanagedDll", "_unloading"),
             .. Of([DiagnosticListener.AllListeners], "_subscriptions"),

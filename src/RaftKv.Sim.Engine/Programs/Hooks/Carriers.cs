@@ -123,8 +123,7 @@ internal sealed class Carriers : ICarriers
         if (!_idle.TryPop(out var next))
         {
             next = new Carrier();
-            var name = Behaviours.Current.ThreadsHaveIdentity ? ".NET TP Worker" : "simulation";
-            new Thread(Carry) { IsBackground = true, Name = name }.UnsafeStart(next);
+            new Thread(Carry) { IsBackground = true, Name = ".NET TP Worker" }.UnsafeStart(next);
         }
 
         return next;

@@ -9,8 +9,7 @@ internal static class CollectorHooks
     public static void WeakTargetSet(object reference, object? target)
     {
         using var outside = HookTable.Leave();
-        if (Behaviours.Current.HoldsWeakTargets)
-            WeakTargets.Hold(reference, target);
+        WeakTargets.Hold(reference, target);
     }
 
     public static void Collect()
@@ -22,7 +21,7 @@ internal static class CollectorHooks
     /// <summary>Called before the runtime's own method, which checks the arguments.</summary>
     public static void CollectsGeneration(int generation, GCCollectionMode mode, bool isBlocking, bool compacts)
     {
-        if (Behaviours.Current.HoldsWeakTargets && mode != GCCollectionMode.Optimized)
+        if (mode != GCCollectionMode.Optimized)
             Collect();
     }
 }

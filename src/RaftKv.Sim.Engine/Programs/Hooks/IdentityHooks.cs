@@ -22,16 +22,13 @@ internal static unsafe class IdentityHooks
     {
         using var outside = HookTable.Leave();
         var target = Unsafe.AsRef<object>(handle);
-        if (Behaviours.Current.IsolatesFramework)
+        var code = Math.Max(1, CodeOf(target) & HashBits);
+        fixed (byte* fields = &Unsafe.As<StrongBox<byte>>(target).Value)
         {
-            var code = Math.Max(1, CodeOf(target) & HashBits);
-            fixed (byte* fields = &Unsafe.As<StrongBox<byte>>(target).Value)
-            {
-                // While an object is locked, its header is in use, and the runtime chooses the code.
-                var header = (int*)(fields - sizeof(nint)) - 1;
-                var before = *header & OfCollector;
-                Interlocked.CompareExchange(ref *header, before | HasHashCode | code, before);
-            }
+            // While an object is locked, its header is in use, and the runtime chooses the code.
+            var header = (int*)(fields - sizeof(nint)) - 1;
+            var before = *header & OfCollector;
+            Interlocked.CompareExchange(ref *header, before | HasHashCode | code, before);
         }
 
         return RuntimeHelpers.GetHashCode(target);

@@ -12,7 +12,7 @@ internal static class LockHooks
     /// <summary>Gives each process its own lock for an object that all processes share.</summary>
     public static object LockOf(object target)
     {
-        if (target is not (string or System.Reflection.MemberInfo) || !Behaviours.Current.IsolatesFramework)
+        if (target is not (string or System.Reflection.MemberInfo))
             return target;
         var own = ProgramProcess.Current.Locks;
         return own.TryGetValue(target, out var found) ? found : own[target] = new object();

@@ -39,36 +39,27 @@ internal static class PoolHooks
     /// <summary>The pool always has another thread, so it need not start one when a thread blocks.</summary>
     public static bool PoolThreadBlocked() => false;
 
-    public static bool SetMinThreads(int workers, int completions) =>
-        !Behaviours.Current.LimitsPool || Pool.TrySetMinimum(workers, completions);
+    public static bool SetMinThreads(int workers, int completions) => Pool.TrySetMinimum(workers, completions);
 
-    public static bool SetMaxThreads(int workers, int completions) =>
-        !Behaviours.Current.LimitsPool || Pool.TrySetMaximum(workers, completions);
+    public static bool SetMaxThreads(int workers, int completions) => Pool.TrySetMaximum(workers, completions);
 
     public static void GetMinThreads(out int workers, out int completions)
     {
         using var outside = HookTable.Leave();
-        if (Behaviours.Current.LimitsPool)
-            (workers, completions) = Pool.Minimum;
-        else
-            ThreadPool.GetMinThreads(out workers, out completions);
+        (workers, completions) = Pool.Minimum;
     }
 
     public static void GetMaxThreads(out int workers, out int completions)
     {
         using var outside = HookTable.Leave();
-        if (Behaviours.Current.LimitsPool)
-            (workers, completions) = Pool.Maximum;
-        else
-            ThreadPool.GetMaxThreads(out workers, out completions);
+        (workers, completions) = Pool.Maximum;
     }
 
     public static void GetAvailableThreads(out int workers, out int completions) =>
         GetMaxThreads(out workers, out completions);
 
     /// <summary>Redis has one thread, and so needs no more than one processor.</summary>
-    public static int ProcessorCount() =>
-        ProgramProcess.Current.Host.IsRedis ? 1 : Behaviours.Current.ProcessorCount;
+    public static int ProcessorCount() => ProgramProcess.Current.Host.IsRedis ? 1 : ProcessPool.Processors;
 
     public static void TaskFails(object holder, object exception)
     {

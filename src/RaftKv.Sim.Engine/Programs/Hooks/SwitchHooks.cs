@@ -24,19 +24,14 @@ internal static class SwitchHooks
     public static void ThreadReleases() => ProgramProcess.Current.Preemption?.AtLock();
 
     /// <summary>Each call of a concurrent collection is atomic, but two in a row are not.</summary>
-    public static void ThreadUsesCollection()
-    {
-        if (Behaviours.Current.SwitchesAtCollections)
-            ThreadGivesWay();
-    }
+    public static void ThreadUsesCollection() => ThreadGivesWay();
 
     /// <summary>Called at the <see cref="Runtime.ThreadPlaces"/>.</summary>
     public static void ThreadPasses(int place)
     {
         var process = ProgramProcess.Current;
         process.Threads.Current.Cpu.NoteProgramCode();
-        if (Behaviours.Current.SwitchesAtPlaces)
-            process.Preemption?.AtPlace(place);
+        process.Preemption?.AtPlace(place);
     }
 
     /// <summary>The same for a call into <c>System.Threading</c>, which a loop may repeat until others act.</summary>
@@ -57,7 +52,7 @@ internal static class SwitchHooks
     private static void CountPoll()
     {
         // Redis runs one command or script at a time.
-        if (Behaviours.Current.ChargesBursts && ProgramProcess.Current is { Host.IsRedis: false } process)
+        if (ProgramProcess.Current is { Host.IsRedis: false } process)
             process.Threads.Current.Burst.AddPoll();
     }
 }

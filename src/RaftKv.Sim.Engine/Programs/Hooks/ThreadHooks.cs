@@ -81,8 +81,7 @@ internal static class ThreadHooks
 
     public static int ThreadNumber(object thread) => Threads.NumberOf((Thread)thread);
 
-    public static int ThreadHashCode(object thread) =>
-        Behaviours.Current.ThreadsHaveIdentity ? ThreadNumber(thread) : ((Thread)thread).ManagedThreadId;
+    public static int ThreadHashCode(object thread) => ThreadNumber(thread);
 
     public static void ThreadNative_Sleep(int milliseconds) => ThreadSleep(milliseconds, isInterruptible: true);
 

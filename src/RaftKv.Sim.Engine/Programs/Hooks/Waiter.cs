@@ -32,7 +32,7 @@ internal sealed class Waiter(ProgramProcess process, WaitReason reason = WaitRea
     /// <returns>False after the time-out.</returns>
     /// <exception cref="ProcessEndedException">The process has ended meanwhile.</exception>
     /// <exception cref="ThreadInterruptedException">The program has interrupted the thread.</exception>
-    public bool Wait(long timeoutTicks) => Wait(timeoutTicks, Behaviours.Current.WaitsFollowHostClock);
+    public bool Wait(long timeoutTicks) => Wait(timeoutTicks, followsHostClock: true);
 
     /// <summary>Blocks the current thread for a true time, whatever the host's clock does.</summary>
     public void Delay(long ticks) => Wait(ticks, followsHostClock: false);

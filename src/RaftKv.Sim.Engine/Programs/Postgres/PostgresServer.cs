@@ -21,14 +21,11 @@ internal sealed class PostgresServer : IDisposable
     private string? _failure;
 
     /// <param name="database">The name of a database that exists from the start.</param>
-    /// <param name="hasFidelity">See <see cref="Behaviours.HasPostgresFidelity"/>.</param>
     /// <exception cref="UnsupportedProgramException">PostgreSQL is missing, or cannot start.</exception>
-    public PostgresServer(string database, bool hasFidelity = true)
+    public PostgresServer(string database)
     {
-        var functions = Resource("functions.sql");
-        if (hasFidelity)
-            functions += Resource("fidelity.sql")
-                .Replace("{extensions}", SqlRewriter.Extensions, StringComparison.Ordinal);
+        var fidelity = Resource("fidelity.sql")
+            .Replace("{extensions}", SqlRewriter.Extensions, StringComparison.Ordinal);
         var temp = Path.GetTempPath().TrimEnd('/');
         var isUsable = temp.Length is > 0 and <= LongestTempPath && temp[0] == '/'
             && temp.All(letter => char.IsAsciiLetterOrDigit(letter) || letter is '/' or '.' or '-' or '_');
@@ -38,7 +35,7 @@ internal sealed class PostgresServer : IDisposable
             .. SearchPath.Select(folder => Path.Combine(folder, "setsid")).Where(File.Exists).Take(1),
             "/bin/sh", "-c", Resource("supervisor.sh"), "postgres-supervisor",
             Programs ?? throw new UnsupportedProgramException(HowToInstall), isUsable ? temp : "/tmp", database,
-            functions, hasFidelity ? "english" : "none",
+            Resource("functions.sql") + fidelity,
         ];
         var start = new ProcessStartInfo(command[0], command[1..])
         {

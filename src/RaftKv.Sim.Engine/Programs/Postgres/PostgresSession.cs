@@ -148,8 +148,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
     }
 
     private static bool MentionsTimeout(byte[] message) =>
-        Behaviours.Current.HasPostgresFidelity
-        && Wire.Text(message).Contains("_timeout", StringComparison.OrdinalIgnoreCase);
+        Wire.Text(message).Contains("_timeout", StringComparison.OrdinalIgnoreCase);
 
     private void RunStep()
     {
@@ -187,8 +186,6 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         }
     }
 
-    private TimeSpan? TimeoutOf(string name) => _sql.OlderTimeouts?.Of(name) ?? _timeouts.Of(name);
-
     private void End()
     {
         _timeout?.Dispose();
@@ -219,9 +216,9 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         {
             if (pair is not [not "" and var name, var value])
                 continue;
-            if (Behaviours.Current.HasPostgresFidelity && SessionTimeouts.Names.Contains(name))
+            if (SessionTimeouts.Names.Contains(name))
                 name = SessionTimeouts.Prefix + name;
-            parameters[name] = name == "options" ? _sql.RewriteOptions(value) : value;
+            parameters[name] = name == "options" ? SqlRewriter.RewriteOptions(value) : value;
         }
 
         host.UsesTimeouts |= MentionsTimeout(message);
@@ -255,9 +252,7 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
         _state = last[0] == 'Z' ? (char)state : 'T';
         if (host.UsesTimeouts && last[0] == 'Z' && _state != Failed)
             Send([.. _timeouts.Read(host.Control, _backend, isInRequest: false).SelectMany(Translate)]);
-        if (_state == Idle)
-            _sql.OlderTimeouts?.TransactionEnded();
-        else if (last[0] == 'Z' && TimeoutOf(SessionTimeouts.OfIdleTransaction) is { } limit)
+        if (_state != Idle && last[0] == 'Z' && _timeouts.Of(SessionTimeouts.OfIdleTransaction) is { } limit)
             _timeout = After(limit, EndIdleTransaction);
     }
 
@@ -289,8 +284,8 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
 
     private void LimitWait()
     {
-        var forLock = TimeoutOf(SessionTimeouts.OfLock);
-        var forStatement = TimeoutOf(SessionTimeouts.OfStatement) - Clock.GetElapsedTime(_statementTimestamp);
+        var forLock = _timeouts.Of(SessionTimeouts.OfLock);
+        var forStatement = _timeouts.Of(SessionTimeouts.OfStatement) - Clock.GetElapsedTime(_statementTimestamp);
         var (limit, code, name) = forLock is null || forStatement <= forLock
             ? (forStatement, Cancelled, "statement")
             : (forLock, "55P03", "lock");

@@ -22,7 +22,7 @@ internal sealed class RequestSteps
     public void Begin(IEnumerable<byte[]> messages, bool isInTransaction)
     {
         _isInTransaction = isInTransaction;
-        _takesAll = !Behaviours.Current.SplitsPostgresRequests;
+        _takesAll = false;
         foreach (var message in messages)
             _messages.Enqueue(message);
     }

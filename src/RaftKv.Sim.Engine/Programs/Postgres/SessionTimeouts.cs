@@ -26,7 +26,7 @@ internal sealed partial class SessionTimeouts
     public static IReadOnlyList<string> Names { get; } = [OfStatement, OfLock, OfIdleTransaction];
 
     /// <summary>Converts a match of <see cref="Amount"/>.</summary>
-    public static TimeSpan DurationOf(Match match)
+    private static TimeSpan DurationOf(Match match)
     {
         var amount = double.Parse(match.Groups["amount"].Value, CultureInfo.InvariantCulture);
         var unit = match.Groups["unit"].Value.ToUpperInvariant() switch

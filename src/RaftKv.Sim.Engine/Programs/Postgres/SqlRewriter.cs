@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
-using RaftKv.Sim.Compatibility;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
@@ -28,12 +27,8 @@ internal sealed partial class SqlRewriter(SimTime clock)
     private const RegexOptions Syntax = RegexOptions.IgnoreCase | RegexOptions.CultureInvariant
         | RegexOptions.Singleline | RegexOptions.ExplicitCapture | RegexOptions.IgnorePatternWhitespace;
 
-    /// <summary>The time-outs under older rules; otherwise null.</summary>
-    public TimeoutsFromText? OlderTimeouts { get; } = Behaviours.Current.HasPostgresFidelity ? null : new();
-
     /// <summary>Rewrites the options of a connection, such as <c>-c lock_timeout=5s</c>.</summary>
-    public string RewriteOptions(string options) =>
-        Option().Replace(options, match => OlderTimeouts?.RewriteOption(match) ?? WithPrefix(match));
+    public static string RewriteOptions(string options) => Option().Replace(options, WithPrefix);
 
     /// <summary>Rewrites the SQL in a message Query or Parse. Other messages stay as they are.</summary>
     public byte[] Rewrite(byte[] message)
@@ -59,8 +54,6 @@ internal sealed partial class SqlRewriter(SimTime clock)
             return $"{groups["function"]}{groups["tag"]}{body}{groups["tag"]}";
         }
 
-        if (OlderTimeouts is not null)
-            return OlderTimeouts.Rewrite(match, isInFunction);
         // The server converts such a literal when it parses the statement: in a function, at its call.
         if (groups["moment"].Success && !isInFunction)
             return Literal(Lower(groups["moment"].Value));
@@ -93,7 +86,7 @@ internal sealed partial class SqlRewriter(SimTime clock)
     private static string WithPrefix(Match match) =>
         match.Value.Insert(match.Groups["name"].Index - match.Index, SessionTimeouts.Prefix);
 
-    public static string Lower(string word) => string.Concat(word.Select(char.ToLowerInvariant));
+    private static string Lower(string word) => string.Concat(word.Select(char.ToLowerInvariant));
 
     [GeneratedRegex($@"\b(?<name>{Timeouts})={Amount}(?!\S)", Syntax)]
     private static partial Regex Option();
@@ -105,9 +98,9 @@ internal sealed partial class SqlRewriter(SimTime clock)
             | {{Moment}} (?=\s*::\s*{{TimeType}}\b))
         | --[^\n]* | /\*.*?\*/ | E'([^'\\]|\\.|'')*' | '[^']*' | "[^"]*"
         | (?<function>(AS|DO(\s+LANGUAGE\s+\w+)?)\s+)? (?<tag>\$([a-z_]\w*)?\$) (?<body>.*?) \k<tag>
-        | (?=SET\s) {{StatementStart}} SET\s+ ((?<local>LOCAL)\s+|SESSION\s+)? (?<name>{{Timeouts}})
+        | (?=SET\s) {{StatementStart}} SET\s+ ((LOCAL|SESSION)\s+)? (?<name>{{Timeouts}})
             (\s*=\s*|\s+TO\s+) ('{{Amount}}'|(?<amount>\d{1,10})(?![\w.]))
-        | (?=[SRD]) {{StatementStart}} (?<reset>(RESET|DISCARD)\s+ALL\b | RESET\s+(?<name>{{Timeouts}})\b
+        | (?=[SRD]) {{StatementStart}} (RESET\s+(?<name>{{Timeouts}})\b
             | SET\s+((LOCAL|SESSION)\s+)?(?<name>{{Timeouts}})(\s*=\s*|\s+TO\s+)DEFAULT\b)
         | SHOW\s+(?<name>{{Timeouts}})\b
         | CREATE\s+EXTENSION\s+ (?<mayExist>IF\s+NOT\s+EXISTS\s+)? "?(?<extension>{{Extensions}})\b"? (\s+WITH\b)?

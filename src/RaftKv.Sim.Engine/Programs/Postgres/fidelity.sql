@@ -1,4 +1,4 @@
--- Follows functions.sql, unless a schedule has older rules. An empty line would end the command.
+-- Follows functions.sql. An empty line would end the command.
 CREATE OR REPLACE FUNCTION pg_catalog.age(timestamptz) RETURNS interval LANGUAGE sql STABLE STRICT
     RETURN age("current_date"()::timestamptz, $1);
 CREATE OR REPLACE FUNCTION pg_catalog.age(timestamp) RETURNS interval LANGUAGE sql STABLE STRICT

@@ -1,6 +1,6 @@
 # Runs a private PostgreSQL server. Each line of input restarts it with the data that it had at first. At the end of the
 # input, the script stops the server and deletes its folder. So it also cleans up after a simulator that was killed.
-programs=$1 temp=$2 database=$3 functions=$4 locale=$5
+programs=$1 temp=$2 database=$3 functions=$4
 folder= server=
 
 stop() {
@@ -35,12 +35,8 @@ name=raftkv-sim-postgres.XXXXXX
 folder=$(mktemp -d "$temp/$name" 2>/dev/null || mktemp -d "/tmp/$name") && cd "$folder" || exit 1
 echo "$folder"
 
-if [ "$locale" = english ]; then
-    # Few machines have the C library's locale en_US. Before version 15, PostgreSQL cannot use that of ICU.
-    create --locale=C.UTF-8 --locale-provider=icu --icu-locale=en-US || create --locale=C.UTF-8 || fail
-else
-    create --no-locale || fail
-fi
+# Few machines have the C library's locale en_US. Before version 15, PostgreSQL cannot use that of ICU.
+create --locale=C.UTF-8 --locale-provider=icu --icu-locale=en-US || create --locale=C.UTF-8 || fail
 cat >first/postgresql.conf <<END
 listen_addresses = ''
 unix_socket_directories = '$folder'

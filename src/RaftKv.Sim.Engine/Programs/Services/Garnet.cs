@@ -17,8 +17,7 @@ internal static class Garnet
     private static string[][] Defaults =>
     [
         ["--bind", "0.0.0.0"], ["--memory", "64m"], ["--page", "1m"], ["--index", "1m"],
-        ["--device-type", "RandomAccess"],
-        .. Behaviours.Current.HasAtomicRedis ? [["--lua"]] : Array.Empty<string[]>(),
+        ["--device-type", "RandomAccess"], ["--lua"],
     ];
 
     /// <summary>Returns whether a native function, "NAME of LIBRARY", belongs to the Lua of this server.</summary>

@@ -3,12 +3,6 @@ namespace RaftKv.Sim.Programs;
 /// <summary>Answers programs that ask for the time or for random bytes.</summary>
 internal static unsafe class ClockCalls
 {
-    /// <summary>
-    /// The number of readings that take no time, unless <see cref="Behaviours.ChargesBursts"/>. Each further reading
-    /// lets a little time pass, so that a loop that waits for the clock ends.
-    /// </summary>
-    private const int FreeReadings = 200;
-
     public static long GetSystemTimeAsTicks()
     {
         var process = Reader();
@@ -24,7 +18,7 @@ internal static unsafe class ClockCalls
 
     public static void GetNonCryptographicallySecureRandomBytes(byte* buffer, int length)
     {
-        var ofFramework = Behaviours.Current.IsolatesFramework ? FirstUse.Entropy() : null;
+        var ofFramework = FirstUse.Entropy();
         var entropy = ofFramework ?? ProgramProcess.Current.Entropy;
         for (var i = 0; i < length; i += sizeof(ulong))
         {
@@ -53,19 +47,7 @@ internal static unsafe class ClockCalls
     private static ProgramProcess Reader()
     {
         var process = ProgramProcess.Current;
-        if (Behaviours.Current.ChargesBursts)
-            process.Threads.Current.Burst.AddReading();
-        else if (++process.ClockReadings > FreeReadings)
-            LetTimePass(process);
+        process.Threads.Current.Burst.AddReading();
         return process;
-    }
-
-    private static void LetTimePass(ProgramProcess process)
-    {
-        using var outside = HookTable.Leave();
-        // Twice as long each time, so that a loop that waits for a second does not take a million steps.
-        var readings = process.ClockReadings;
-        process.Sleep(10L << Math.Min(10, (readings - FreeReadings) / 8));
-        process.ClockReadings = readings;
     }
 }

@@ -294,9 +294,7 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
         }
 
         // Linux promises no order.
-        var names = Tree.List(name);
-        if (Behaviours.Current.ShufflesListings)
-            names = names.OrderBy(_ => process.Entropy.Choose("order", int.MaxValue));
+        var names = Tree.List(name).OrderBy(_ => process.Entropy.Choose("order", int.MaxValue));
         var handle = process.NextDescriptor();
         _listings.Add(handle, new Queue<string>(["./", "../", .. names]));
         return handle;

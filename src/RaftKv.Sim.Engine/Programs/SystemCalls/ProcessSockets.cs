@@ -75,16 +75,14 @@ internal sealed class ProcessSockets(ProgramProcess process)
 
     public int Connect(ProgramSocket socket, Endpoint remote)
     {
-        var isLocal = IsLoopback(remote.Address)
-            || (remote.Address == Endpoint.Any && Behaviours.Current.HasPrivateLoopback);
+        var isLocal = IsLoopback(remote.Address) || remote.Address == Endpoint.Any;
         if (socket.Local.Port == 0)
             socket.Local = new Endpoint(isLocal ? Endpoint.Loopback : OwnAddress, FreePort());
         if (socket.Local.Port == 0)
             return SocketError.AddressInUse;
         if (isLocal)
             return socket.Connect(remote with { Address = Endpoint.Loopback }, AddressOf(OwnName, remote.Port, true));
-        var address = remote.Address is Endpoint.Any or Endpoint.Loopback ? OwnAddress : remote.Address;
-        var host = process.Host.World.Nodes.FirstOrDefault(node => Endpoint.AddressOf(node.Index) == address);
+        var host = process.Host.World.Nodes.FirstOrDefault(node => Endpoint.AddressOf(node.Index) == remote.Address);
         if (host is not null)
             CalledHosts.Add(host.Index);
         var network = process.Host.World.Network;
@@ -95,11 +93,10 @@ internal sealed class ProcessSockets(ProgramProcess process)
                 + $"listen on all addresses, for example with --urls http://*:{remote.Port}.");
         socket.LeadsToDatabase = host is not null && process.Host.Options.Services.Any(
             service => service.ConnectionString is not null && service.Hosts.Contains(host.Name));
-        return socket.Connect(
-            remote with { Address = address }, host is null ? null : AddressOf(host.Name, remote.Port, false));
+        return socket.Connect(remote, host is null ? null : AddressOf(host.Name, remote.Port, false));
     }
 
-    private static bool IsLoopback(uint address) => address >> 24 == 127 && Behaviours.Current.HasPrivateLoopback;
+    private static bool IsLoopback(uint address) => address >> 24 == 127;
 
     /// <summary>The simulated network has two addresses for a port: one for the host itself, and one for all.</summary>
     private static string AddressOf(string host, ushort port, bool isLocal) =>

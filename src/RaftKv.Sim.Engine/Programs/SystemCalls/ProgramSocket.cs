@@ -127,7 +127,7 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
             return SocketError.None;
         }
 
-        if (_hasFinished && (_isEnded || Behaviours.Current.HasLinuxTcp))
+        if (_hasFinished)
             return SocketError.BrokenPipe;
         if (_isFull && !IsBlocking)
             return SocketError.TryAgain;
@@ -287,11 +287,11 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
 
     private void End(CloseCause cause)
     {
-        _swallowsSend = Behaviours.Current.HasLinuxTcp && !_hasFinished && cause == CloseCause.ClosedByPeer;
+        _swallowsSend = !_hasFinished && cause == CloseCause.ClosedByPeer;
         _isEnded = _hasFinished = true;
         if (cause == CloseCause.TimedOut)
             Error = SocketError.TimedOut;
-        else if (cause != CloseCause.ClosedByPeer && !(_hasPeerFinished && Behaviours.Current.HasLinuxTcp))
+        else if (cause != CloseCause.ClosedByPeer && !_hasPeerFinished)
             Error = SocketError.ConnectionReset;
         if (HasFailed)
             DatabaseWatch?.Failed();
@@ -300,10 +300,8 @@ internal sealed class ProgramSocket(ProgramProcess process, bool isVersion6) : I
 
     private async Task ConnectAsync(string address)
     {
-        var result = await (Behaviours.Current.HasLinuxTcp
-            ? ConnectPatientlyAsync(address)
-            : process.Network.ConnectAsync(address, CancellationToken.None));
-        if (_isClosed && Behaviours.Current.HasLinuxTcp)
+        var result = await ConnectPatientlyAsync(address);
+        if (_isClosed)
         {
             result.Connection?.Dispose();
             return;

@@ -63,7 +63,7 @@ internal static unsafe class SocketOptionCalls
 
     public static int SetSendTimeout(nint descriptor, int milliseconds)
     {
-        if (WithOptions(descriptor) is { } socket)
+        if (Sockets.Find(descriptor) is { } socket)
             socket.SendTimeoutTicks = milliseconds <= 0 ? -1 : milliseconds * TimeSpan.TicksPerMillisecond;
         return SocketError.None;
     }
@@ -83,7 +83,7 @@ internal static unsafe class SocketOptionCalls
     public static int SetLingerOption(nint descriptor, Linger* option)
     {
         using var outside = HookTable.Leave();
-        if (WithOptions(descriptor) is { } socket)
+        if (Sockets.Find(descriptor) is { } socket)
         {
             socket.Options.Linger = *option;
             socket.ApplyOptions();
@@ -107,17 +107,13 @@ internal static unsafe class SocketOptionCalls
     public static int GetLingerOption(nint descriptor, Linger* option)
     {
         using var outside = HookTable.Leave();
-        *option = WithOptions(descriptor)?.Options.Linger ?? default;
+        *option = Sockets.Find(descriptor)?.Options.Linger ?? default;
         return SocketError.None;
     }
 
-    /// <summary>Under older rules, sockets ignore their options, and all read as 0.</summary>
-    private static ProgramSocket? WithOptions(nint descriptor) =>
-        Behaviours.Current.HasLinuxTcp ? Sockets.Find(descriptor) : null;
-
     private static int Set(nint descriptor, SocketOptions.Key key, byte* value, int length)
     {
-        if (WithOptions(descriptor) is not { } socket)
+        if (Sockets.Find(descriptor) is not { } socket)
             return SocketError.None;
         if (length < sizeof(int))
             return SocketOptions.NeedsInteger(key) ? SocketError.InvalidArgument : SocketError.None;
@@ -129,7 +125,7 @@ internal static unsafe class SocketOptionCalls
     private static int Get(nint descriptor, SocketOptions.Key key, byte* value, int* length)
     {
         new Span<byte>(value, *length).Clear();
-        if (*length >= sizeof(int) && WithOptions(descriptor) is { } socket)
+        if (*length >= sizeof(int) && Sockets.Find(descriptor) is { } socket)
         {
             *(int*)value = socket.Options.Get(key);
             *length = sizeof(int);

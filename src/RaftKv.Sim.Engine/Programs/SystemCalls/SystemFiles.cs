@@ -16,8 +16,6 @@ internal static class SystemFiles
     /// <summary>Returns the content of such a file; null: there is none of this name.</summary>
     public static string? TextOf(ProgramProcess process, string name)
     {
-        if (!Behaviours.Current.HidesRealMachine)
-            return null;
         var (host, number) = (process.Host.Node, ProcessCalls.GetPid());
         return name.Replace($"/proc/{number}/", "/proc/self/", StringComparison.Ordinal) switch
         {

@@ -34,9 +34,6 @@ internal static class VariableCalls
 
     private static Dictionary<string, string> Initial(ProgramHost host)
     {
-        if (!Behaviours.Current.HidesRealMachine)
-            return Environment.GetEnvironmentVariables().Cast<DictionaryEntry>()
-                .ToDictionary(variable => $"{variable.Key}", variable => $"{variable.Value}");
         var variables = new Dictionary<string, string>
         {
             ["HOME"] = "/home",

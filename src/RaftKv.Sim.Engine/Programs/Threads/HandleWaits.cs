@@ -49,11 +49,9 @@ internal static class HandleWaits
     {
         foreach (var request in _requests)
         {
-            if (!request.Handles.Contains(handle) || request.Waiter.IsOver)
+            if (!request.Handles.Contains(handle) || request.Waiter.IsOver || request.Waiter.Process.HasEnded)
                 continue;
-            if (Behaviours.Current.HandsOverSignals && request.Waiter.Process.HasEnded)
-                continue;
-            if (!Behaviours.Current.HandsOverSignals || request.TryTake())
+            if (request.TryTake())
                 request.Waiter.Wake();
             else if (!request.WaitsForAll)
                 return; // The signal is used up.

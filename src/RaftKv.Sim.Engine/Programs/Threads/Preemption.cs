@@ -34,17 +34,13 @@ internal sealed class Preemption
     public Preemption(ProgramProcess process)
     {
         (_process, _choose) = (process, process.Host.Switches);
-        if (!Behaviours.Current.SwitchesAtPlaces)
-            return;
         _spacing = _spacings[_choose.Choose("share of places", _spacings.Length)];
         _salt = _choose.Choose("places", int.MaxValue);
     }
 
     private bool MaySwitch => !_process.HasEnded && !TypeInitializers.IsInitializing;
 
-    private int Halvings => Behaviours.Current.SwitchesAtPlaces
-        ? Math.Min(20, _process.Threads.Current.Burst.Switches / SwitchesPerHalving)
-        : 0;
+    private int Halvings => Math.Min(20, _process.Threads.Current.Burst.Switches / SwitchesPerHalving);
 
     /// <summary>Called when a thread begins or continues to run.</summary>
     public void BeginTurn()
@@ -78,7 +74,7 @@ internal sealed class Preemption
     /// <summary>Sometimes gives the next items to another thread, so that an <c>await</c> continues there.</summary>
     public void AfterItem()
     {
-        if (!Behaviours.Current.SwitchesAtPlaces || _process.HasEnded)
+        if (_process.HasEnded)
             return;
         if (_choose.Choose("other thread", ItemsPerMove) == 0)
             ProgramProcess.Carriers.Rotate();

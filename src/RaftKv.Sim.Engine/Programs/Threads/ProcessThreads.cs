@@ -10,9 +10,6 @@ internal sealed class ProcessThreads(ProgramProcess process)
     /// <summary>The numbers that the program sees for its threads, by those of the runtime.</summary>
     private readonly Dictionary<int, int> _numbers = [];
 
-    /// <summary>The tables that threads pass on, unless <see cref="Behaviours.ThreadsHaveIdentity"/>.</summary>
-    private readonly Stack<object?[]> _freeStatics = [];
-
     private Thread? _main;
     private Waiter? _endOfMain;
     private int _foregroundCount;
@@ -39,16 +36,8 @@ internal sealed class ProcessThreads(ProgramProcess process)
         Current = Of(Thread.CurrentThread);
         Current.Burst.Reset();
         Current.Cpu.Reset();
-        Current.Statics ??= _freeStatics.TryPop(out var used) ? used : HookTable.NewThreadStatics();
+        Current.Statics ??= HookTable.NewThreadStatics();
         HookTable.SetThreadStatics(Current.Statics);
-    }
-
-    public void EndWork()
-    {
-        if (Behaviours.Current.ThreadsHaveIdentity)
-            return;
-        _freeStatics.Push(Current.Statics!);
-        Current.Statics = null;
     }
 
     /// <summary>
@@ -57,12 +46,6 @@ internal sealed class ProcessThreads(ProgramProcess process)
     /// </summary>
     public void StartMain(Action start)
     {
-        if (!Behaviours.Current.MainHasOwnThread)
-        {
-            process.Run(_ => start(), null);
-            return;
-        }
-
         if (process.Host.Processes is [.., var previous, _])
             previous.Threads.FreeMainThread();
         _main = new Thread(body => ((Action<object?>)body!).Invoke(null));
@@ -130,8 +113,7 @@ internal sealed class ProcessThreads(ProgramProcess process)
         _threads.Remove(thread.Real);
         thread.Joiners.ForEach(waiter => waiter.Wake());
         SetForeground(thread, false);
-        if (Behaviours.Current.HandsOverSignals)
-            process.Loop.Post(_ => HandleWaits.OfferAbandoned(process), null);
+        process.Loop.Post(_ => HandleWaits.OfferAbandoned(process), null);
         ExitIfDone();
     }
 

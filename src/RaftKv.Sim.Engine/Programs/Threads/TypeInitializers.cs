@@ -32,7 +32,7 @@ internal sealed class TypeInitializers(ProgramProcess process, object?[] table)
     public object Run(object fields, int place, nint code, string type)
     {
         // The simulator calls a program's code, too, such as the message of an exception. It cannot wait.
-        var thread = Behaviours.Current.AwaitsInitializers && HookTable.IsInside ? process.Threads.Current : null;
+        var thread = HookTable.IsInside ? process.Threads.Current : null;
         if (_running.TryGetValue(place, out var running) && thread is not null)
             Await(running, thread);
         if (_failures.TryGetValue(place, out var failure))

@@ -64,7 +64,6 @@ internal static class ProgramWorker
         // 'timeout' and CI systems send this to all processes. The parent lets the seed finish, and closes the input.
         _ = Signal(Terminate, Ignore);
         Install();
-        settings.Options.Behaviours.Install();
         if (Fence.Raise() is { } gap)
             Warn($"{Warning}native code could change real files or reach real addresses, because {gap}.");
         var watchdog = new ProgramWatchdog(ProgramProcess.Carriers, () => HasInputEnded(milliseconds: 0), GiveUp)

@@ -41,18 +41,13 @@ internal sealed class WorkerProcess : ISeedRunner
         _controls = new ControlRuns(request => Run(request, mayRepeat: true));
         var folder = new WorkerFolder(dotnet);
         var copies = options.Assemblies.ToDictionary(each => each, each => folder.Add(each, RuntimeOptions(each)));
-        if (options.Behaviours.IsolatesFramework)
-        {
-            // Event sources report the real runtime, from threads and lists that all hosts and seeds would share.
-            folder.Set("System.Diagnostics.Tracing.EventSource.IsSupported", false);
-            // Each process would compile the factories of its services, and end before that pays.
-            folder.Set("Microsoft.Extensions.DependencyInjection.DisableDynamicEngine", true);
-        }
-
+        // Event sources report the real runtime, from threads and lists that all hosts and seeds would share.
+        folder.Set("System.Diagnostics.Tracing.EventSource.IsSupported", false);
+        // Each process would compile the factories of its services, and end before that pays.
+        folder.Set("Microsoft.Extensions.DependencyInjection.DisableDynamicEngine", true);
         _simulator = folder.Prepare(typeof(WorkerProcess).Assembly);
-        var hasFidelity = options.Behaviours.HasPostgresFidelity;
         _databases = options.Services.Where(service => service.Kind == ServiceKind.Postgres)
-            .ToDictionary(service => service.Name, service => new PostgresServer(service.Name, hasFidelity));
+            .ToDictionary(service => service.Name, service => new PostgresServer(service.Name));
         _settings = new WorkerSettings(options, copies, _databases.ToDictionary(db => db.Key, db => db.Value.Folder));
     }
 
@@ -225,8 +220,7 @@ internal sealed class WorkerProcess : ISeedRunner
         };
         foreach (var (name, value) in Settings)
             start.Environment[name] = value;
-        if (_settings.Options.Behaviours.HidesRealMachine)
-            (start.Environment["TZ"], start.Environment["LC_ALL"]) = ("UTC", "C.UTF-8");
+        (start.Environment["TZ"], start.Environment["LC_ALL"]) = ("UTC", "C.UTF-8");
         // Neither a killed nor a fenced worker can remove the pipes for a debugger from the temporary folder.
         if (!isDebugged)
             start.Environment.TryAdd("DOTNET_EnableDiagnostics", "0");
