@@ -174,7 +174,8 @@ public sealed class ProgramTest
     }
 
     /// <summary>
-    /// Sets who receives a line on the progress, about every ten seconds. Without this call, it is the terminal.
+    /// Sets who receives a line on the progress, about every ten seconds, and the summary with its notes. Without this
+    /// call, it is the terminal.
     /// </summary>
     public ProgramTest WithProgress(Action<string> progress)
     {

@@ -29,7 +29,7 @@ internal sealed class ProgramRewriter : IDisposable
     {
         using var module = Read(file.Path, _resolver);
         var hooks = _core.GetType(HookClass.Name);
-        EmptyFinalizers(module);
+        Finalizers.Empty(module, _own.ContainsKey);
         new StaticsMover(module, hooks, _own.ContainsKey).Run();
         HookNativeCalls(module, new HookClass(hooks), _core);
         ThreadSwitches.Add(module, hooks);
@@ -74,23 +74,6 @@ internal sealed class ProgramRewriter : IDisposable
             // Cecil has no single exception for bad symbols. If the assembly itself is bad, this throws again.
             return ModuleDefinition.ReadModule(
                 file, new ReaderParameters { AssemblyResolver = resolver, InMemory = true });
-        }
-    }
-
-    /// <summary>
-    /// Finalizers run only after a seed, when their process has ended. They could throw, or complete a task and so
-    /// continue the program on a real thread. A <c>SafeHandle</c> is still released, by the framework's finalizer.
-    /// </summary>
-    private static void EmptyFinalizers(ModuleDefinition module)
-    {
-        var finalizers = module.GetTypes().SelectMany(type => type.Methods)
-            .Where(method => method is { Name: "Finalize", IsVirtual: true, HasParameters: false, HasBody: true });
-        foreach (var finalizer in finalizers)
-        {
-            finalizer.Body = new MethodBody(finalizer);
-            finalizer.Body.GetILProcessor().Emit(OpCodes.Ret);
-            finalizer.DebugInformation.SequencePoints.Clear();
-            finalizer.DebugInformation.Scope = null;
         }
     }
 

@@ -1,9 +1,10 @@
 using RaftKv.Sim;
 using Xunit;
+using Xunit.Abstractions;
 
 namespace Samples;
 
-public sealed class RenameTests
+public sealed class RenameTests(ITestOutputHelper output)
 {
     [Fact]
     public void InOneStep() => Deploy(previous: "Original", next: "Renamed");
@@ -14,16 +15,17 @@ public sealed class RenameTests
     [Fact]
     public void Contract() => Deploy(previous: "Expanded", next: "Contracted");
 
-    private static void Deploy(string previous, string next) => ProgramTest.Of(
+    private void Deploy(string previous, string next) => ProgramTest.Of(
             SimService.Postgres("db"),
             SimService.Of("accounts", PathOf(next)).WithCopies(2).WithSetup("migrate")
                 .WithPrevious(PathOf(previous), migration: "migrate", rollback: true))
         .Client(Users.SignUpAsync)
+        .WithProgress(output.WriteLine)
         .Run(firstSeed: 1, lastSeed: 10);
 
     private static string PathOf(string project)
     {
-        var output = Path.GetRelativePath("../../..", ".");
-        return $"../../../../{project}/{output}/{project}.dll";
+        var folder = Path.GetRelativePath("../../..", ".");
+        return $"../../../../{project}/{folder}/{project}.dll";
     }
 }

@@ -44,7 +44,7 @@ internal static class SweepFigures
     {
         if (count.HasEqualBuilds)
             yield return $"both builds of {count.Service} have the same assemblies";
-        if (count.Missed is (var stage, IsDueToWaits: true))
+        if (count.Missed is (var stage, IsDueToWaits: true) && !count.IsUntested)
             yield return $"the {stage} of {count.Service} had to wait, so the client has missed its end. "
                 + "Let the client work for longer.";
         foreach (var note in count.Notes)

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.ExceptionServices;
 
 namespace RaftKv.Sim.Programs;
 
@@ -8,6 +9,9 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal sealed class FinalizerPause
 {
+    [ThreadStatic]
+    private static bool _isFinalizerThread;
+
     private readonly TaskCompletionSource _begun = new();
     private readonly TaskCompletionSource _ended = new();
     private readonly int _collections;
@@ -20,6 +24,12 @@ internal sealed class FinalizerPause
             GC.Collect();
         _collections = GC.CollectionCount(0);
     }
+
+    /// <summary>
+    /// Lets the worker survive a finalizer that throws. <see cref="Runtime.Finalizers"/> cannot empty those of the
+    /// framework and of generated classes. Call this while the worker's own <see cref="FrameworkStatics"/> are active.
+    /// </summary>
+    public static void IgnoreExceptions() => ExceptionHandling.SetUnhandledExceptionHandler(_ => _isFinalizerThread);
 
     /// <summary>Runs the finalizers that wait. None do unless the collector has run.</summary>
     /// <returns>The pause that holds afterwards.</returns>
@@ -40,6 +50,7 @@ internal sealed class FinalizerPause
     {
         ~Blocker()
         {
+            _isFinalizerThread = true;
             pause._begun.SetResult();
             pause._ended.Task.Wait();
         }

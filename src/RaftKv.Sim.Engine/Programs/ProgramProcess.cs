@@ -44,6 +44,7 @@ internal sealed class ProgramProcess
     public ProgramProcess(ProgramHost host, NodePlatform platform)
     {
         (Host, Loop, Network) = (host, (SimLoop)platform.Loop, platform.Network);
+        Build = host.Build;
         Files = new ProcessFiles(this, host.Files);
         Sockets = new ProcessSockets(this);
         Polls = new ProcessPolls(this);
@@ -82,6 +83,7 @@ internal sealed class ProgramProcess
     public static Carriers Carriers { get; } = new();
 
     public ProgramHost Host { get; }
+    public BuildAge Build { get; }
     public SimLoop Loop { get; }
     public INetwork Network { get; }
     public ProcessFiles Files { get; }

@@ -17,13 +17,15 @@ internal sealed class StartWatch(Scheduler scheduler)
     private long _lastAnswerTicks = scheduler.NowTicks;
     private long? _waitsSinceTicks;
     private long _ownTicks;
-    private bool _hasServed;
 
     /// <summary>True if a connection has failed, or an answer was late, at some time during the start.</summary>
     private bool _hasMissedDatabase;
 
     /// <summary>True if a connection has failed while the process waited, and no answer has come since.</summary>
     private bool _hasLostAnswer;
+
+    /// <summary>True if the process has sent on a connection that it has accepted.</summary>
+    public bool HasServed { get; private set; }
 
     /// <summary>True if the last attempt to reach a database has come to nothing.</summary>
     public bool IsDatabaseAway => _hasLostAnswer || IsAnswerLate;
@@ -36,7 +38,7 @@ internal sealed class StartWatch(Scheduler scheduler)
         get
         {
             var ownTicks = _ownTicks + (_waitsSinceTicks is null ? scheduler.NowTicks - _lastAnswerTicks : 0);
-            return !_hasServed && ownTicks <= LongestStartTicks && HasMissedDatabase;
+            return !HasServed && ownTicks <= LongestStartTicks && HasMissedDatabase;
         }
     }
 
@@ -76,5 +78,5 @@ internal sealed class StartWatch(Scheduler scheduler)
     }
 
     /// <summary>Notes that the process sends on a connection that it has accepted.</summary>
-    public void Served() => _hasServed = true;
+    public void Served() => HasServed = true;
 }

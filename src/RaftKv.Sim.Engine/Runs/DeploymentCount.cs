@@ -31,6 +31,12 @@ internal sealed record DeploymentCount(string Service, bool HasEqualBuilds)
 
     public long ServedByNew { get; init; }
 
+    /// <summary>Whether the service listens. The simulator cannot see the work of one that does not.</summary>
+    public bool HasPort { get; init; }
+
+    /// <summary>Whether the new build has answered a caller, in any protocol. Probes do not count.</summary>
+    public bool HasNewBuildServed { get; init; }
+
     /// <summary>The symptoms that fail no seed, although neither build has them alone.</summary>
     public IReadOnlyList<Symptom> Notes { get; init; } = [];
 
@@ -41,6 +47,9 @@ internal sealed record DeploymentCount(string Service, bool HasEqualBuilds)
         { PlannedRollbacks: >= EnoughRollbacks, RolledBack: 0 } => ("rollback", OutlastsPlannedRollback),
         _ => null,
     };
+
+    /// <summary>Whether the client has missed the deployment, and nobody has tested the new build.</summary>
+    internal bool IsUntested => this is { Seeds: > 1, Finished: 0, HasPort: true, HasNewBuildServed: false };
 
     /// <returns>One count for each service; null if there are none.</returns>
     public static IReadOnlyList<DeploymentCount>? Sum(IEnumerable<DeploymentCount> counts)
@@ -56,6 +65,8 @@ internal sealed record DeploymentCount(string Service, bool HasEqualBuilds)
             HasRequests = group.Any(count => count.HasRequests),
             ServedByPrevious = group.Sum(count => count.ServedByPrevious),
             ServedByNew = group.Sum(count => count.ServedByNew),
+            HasPort = group.Any(count => count.HasPort),
+            HasNewBuildServed = group.Any(count => count.HasNewBuildServed),
             Notes =
             [
                 .. group.SelectMany(count => count.Notes).OrderBy(note => note.Seed)
@@ -73,6 +84,10 @@ internal sealed record DeploymentCount(string Service, bool HasEqualBuilds)
             if (sum.Missed is (var missed, IsDueToWaits: false))
                 return $"none of {sum.Seeds} seeds finished the {missed} of {sum.Service} while the client worked. "
                     + "Let the client work for longer, or deploy sooner with a shorter During or --duration.";
+            if (sum.IsUntested)
+                return $"none of {sum.Seeds} seeds finished the deployment of {sum.Service} while the client worked, "
+                    + "and the new build has served nothing. The deployment had to wait for a start or a migration, "
+                    + "so let the client work that much longer.";
         }
 
         return null;

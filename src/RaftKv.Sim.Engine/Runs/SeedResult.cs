@@ -90,6 +90,9 @@ internal sealed record SeedResult
     /// <summary>The kind that has failed the seed; null: none has.</summary>
     public string? FailedSymptom { get; init; }
 
+    /// <summary>The waits of starting copies that may be those of <see cref="Programs.Standbys"/>.</summary>
+    public IReadOnlyList<string> UnexplainedWaits { get; init; } = [];
+
     /// <summary>The time at which the wait began, if the failure is a long wait.</summary>
     public long? WaitStartTicks { get; init; }
 

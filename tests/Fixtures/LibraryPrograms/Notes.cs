@@ -19,6 +19,7 @@ internal static class Notes
             await CreateTableAsync();
         if (Setting("AtStart") is { } migration)
             await RunAsync(migration);
+        await using var leadership = Setting("Lock") is { } sql ? await LockAsync(sql) : null;
 
         var builder = WebApplication.CreateSlimBuilder();
         builder.Logging.ClearProviders();
@@ -57,6 +58,14 @@ internal static class Notes
 
     private static async Task AnswerAsync(HttpContext context)
     {
+        if (Setting("Throws") is { } message)
+        {
+            var failure = new InvalidOperationException(message);
+            if (Setting("IsQuiet") is not null)
+                throw failure;
+            Console.WriteLine(failure);
+        }
+
         try
         {
             var cancellation = Setting("Cancels") is null ? CancellationToken.None : context.RequestAborted;
@@ -67,6 +76,14 @@ internal static class Notes
             if (Setting("IsRare") is null || ++_failures == 1)
                 context.Response.StatusCode = int.Parse(status);
         }
+    }
+
+    /// <summary>A standby waits here until the connection of the active copy ends.</summary>
+    private static async Task<NpgsqlConnection> LockAsync(string sql)
+    {
+        var connection = await _database.OpenConnectionAsync();
+        await new NpgsqlCommand(sql, connection) { CommandTimeout = 0 }.ExecuteNonQueryAsync();
+        return connection;
     }
 
     private static async Task ExportAsync()

@@ -101,7 +101,17 @@ internal static class Escapes
         static void Changed(object? sender, EventArgs change) => Console.WriteLine("changed");
     }
 
-    private static void Forget(string path) => _ = new TemporaryFile(path);
+    private static void Forget(string path) => Leftovers.RunInGeneratedFinalizer(() =>
+    {
+        try
+        {
+            File.Delete(path);
+        }
+        catch (UnauthorizedAccessException)
+        {
+            _ = string.Intern(RefusalMark());
+        }
+    });
 
     private static nint Text(string text) => Marshal.StringToCoTaskMemUTF8(text);
 
@@ -117,25 +127,6 @@ internal static class Escapes
 
     /// <summary>The table of interned strings outlasts a seed, which the framework's settings do not.</summary>
     private static string RefusalMark() => new('!', 77);
-
-    private sealed class TemporaryFile(string path) : SafeHandle(0, ownsHandle: true)
-    {
-        public override bool IsInvalid => false;
-
-        protected override bool ReleaseHandle()
-        {
-            try
-            {
-                File.Delete(path);
-            }
-            catch (UnauthorizedAccessException)
-            {
-                _ = string.Intern(RefusalMark());
-            }
-
-            return true;
-        }
-    }
 
     /// <summary>Fails its waiting call when it is collected, as a connection of StackExchange.Redis does.</summary>
     private sealed class Connection

@@ -48,6 +48,8 @@ internal static class Program
                 return Machine.PrintIdentifiers();
             case "calls-natively":
                 return Escapes.CallNatively(args[3], int.Parse(args[4]));
+            case "leaves":
+                return Leftovers.Leave(args[3]);
             case "leaves-a-call":
                 return Escapes.LeaveCall();
             case "leaves-a-file":

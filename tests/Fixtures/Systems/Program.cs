@@ -4,6 +4,7 @@ using RaftKv.Systems;
 await (args[0] switch
 {
     "calls" => GeneratedCalls.RunAsync(args[1], seed: int.Parse(args[2]), count: int.Parse(args[3])),
+    "rabbitmq-4" => Redeliveries.RunAsync(),
     "cache-reader" => StaleCache.ReadAsync(),
     "invoices" => ExpiringLock.WriteInvoicesAsync(),
     "reports" => CutOffAnswer.ServeAsync(),

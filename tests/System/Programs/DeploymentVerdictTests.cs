@@ -1,5 +1,4 @@
 using RaftKv.Sim;
-using RaftKv.Sim.Commands;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
@@ -44,7 +43,7 @@ public sealed class DeploymentVerdictTests(SharedWorkers workers) : IClassFixtur
     }
 
     [PostgresFact]
-    public void A_client_that_a_server_starts_early_is_not_too_short()
+    public void A_client_that_a_server_starts_early_and_that_ends_before_the_service_has_tested_nothing()
     {
         var caller = SimService.Of("caller", _program).WithArguments("gets http://client");
         var idle = SimService.Of("idle", _program).WithCopies(3).WithArguments("migrates hangs");
@@ -53,15 +52,8 @@ public sealed class DeploymentVerdictTests(SharedWorkers workers) : IClassFixtur
         var results = workers.Run(system with { Services = [caller.Options, idle.Options, .. system.Services] }, 1, 2);
 
         Assert.All(results, result => Assert.Null(result.Violation));
-        Assert.Null(DeploymentCount.ProblemOf(DeploymentCount.Sum(results.SelectMany(result => result.Deployments))));
-    }
-
-    [PostgresFact]
-    public void A_standby_that_never_listens_passes_with_a_short_recovery()
-    {
-        var system = SystemOf(Plain.WithArguments("migrates hangs").WithPreviousArguments("notes"));
-
-        Assert.Null(workers.Run(system with { Recovery = TimeSpan.FromSeconds(10) }, 1).Single().Violation);
+        var sums = DeploymentCount.Sum(results.SelectMany(result => result.Deployments));
+        Assert.Contains("has served nothing. The deployment had to wait", DeploymentCount.ProblemOf(sums));
     }
 
     [PostgresFact]
@@ -84,17 +76,6 @@ public sealed class DeploymentVerdictTests(SharedWorkers workers) : IClassFixtur
             var stops = result.Trace.Where(line => line.Text.Contains("is stopped", StringComparison.Ordinal)).ToList();
             Assert.InRange(new TimeSpan(stops[1].TimeTicks - stops[0].TimeTicks).TotalSeconds, 9, 12);
         }
-    }
-
-    [PostgresFact]
-    public void A_client_that_misses_the_end_only_because_of_the_waits_gets_a_note()
-    {
-        var results = workers.Run(SystemOf(Plain.WithEnvironment("StartDelay", "20")), 1, 2);
-
-        var sums = DeploymentCount.Sum(results.SelectMany(result => result.Deployments));
-
-        Assert.Null(DeploymentCount.ProblemOf(sums));
-        Assert.Contains("had to wait, so the client has missed", string.Join('\n', SweepFigures.Deployments(sums)));
     }
 
     [PostgresFact]
@@ -206,6 +187,24 @@ public sealed class DeploymentVerdictTests(SharedWorkers workers) : IClassFixtur
 
         Assert.Matches(@"has failed \d+ times since the repair.* GET /work/\S+ got status 401", violation);
         Assert.DoesNotContain("retry storm", violation);
+    }
+
+    [PostgresFact]
+    public void A_repeated_error_rules_out_a_retry_storm_unless_an_overload_may_cause_it()
+    {
+        foreach (var isQuiet in (string[])["", "yes"])
+        {
+            Assert.DoesNotContain("retry storm", ViolationOf("the ticket is unreadable"));
+            Assert.Contains("retry storm", ViolationOf("the pool is exhausted"));
+
+            string? ViolationOf(string error)
+            {
+                var service = SimService.Of("web", _program).WithArguments("notes")
+                    .WithEnvironment("Throws", error).WithEnvironment("IsQuiet", isQuiet);
+                var system = SystemOf(service) with { ClientArguments = "visits 1000 work", Faults = FaultKinds.None };
+                return workers.Run(system with { Recovery = TimeSpan.FromSeconds(5) }, 1).Single().Violation;
+            }
+        }
     }
 
     private static SimService Migrating(string sql) =>

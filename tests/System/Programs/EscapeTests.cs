@@ -5,6 +5,7 @@ using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.Runtime;
+using RaftKv.Sim.World;
 using Xunit;
 
 namespace RaftKv.SystemTests.Programs;
@@ -68,6 +69,18 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
         var trace = worker.Run(options.ScheduleOf(3), TextWriter.Null, recordsIncidents: false).Trace;
 
         Assert.Contains(trace, line => line.Text == "a finalizer has run: False");
+    }
+
+    [ProgramTheory]
+    [InlineData("handle")]
+    [InlineData("component")]
+    [InlineData("throwing")]
+    public void No_inherited_finalizer_calls_the_program_and_no_finalizer_ends_the_worker(string kind)
+    {
+        var results = _workers.Trace(Options("leaves", kind), seeds: 3).ToList();
+
+        Assert.All(results, result => Assert.Null(result.Violation));
+        Assert.Equal(["a finalizer has called the program: False"], results[^1].Lines(TraceKind.Output));
     }
 
     [ProgramTheory]

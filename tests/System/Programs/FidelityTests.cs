@@ -85,6 +85,10 @@ public sealed class FidelityTests(SharedWorkers workers)
     public void The_broker_follows_RabbitMQ_in_rare_cases(string method) =>
         Assert.Null(RunOnce("Features", method, Bus).Violation);
 
+    [ProgramFact]
+    public void The_broker_follows_RabbitMQ_4_in_redeliveries_and_locators() =>
+        Assert.Null(RunOnce("Redeliveries", "RunAsync", Bus).Violation);
+
     [ProgramTheory]
     [InlineData("throw", null)]
     [InlineData("exit", null)]

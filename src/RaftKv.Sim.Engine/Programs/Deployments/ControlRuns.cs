@@ -20,13 +20,14 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
     public SeedResult Run(WorkerRequest request, ProgramOptions options)
     {
         _cpu = TimeSpan.Zero;
-        var (_, result) = RunPastUsualFailures(request, options);
+        var (last, result) = RunPastUsualFailures(request, options);
         // Reductions and the search for a cause make many runs, and show none of their messages.
         var isShown = request is { Branch: null, Until: null } && (request.RecordsTrace || !request.RecordsIncidents);
-        if (isShown && result is { Verdict: SeedVerdict.Failed, Property: not (null or Deployment.MigrationSucceeds) })
+        var needsDiagnosis = result.Property is not (null or Deployment.MigrationSucceeds or Deployment.ListensAgain);
+        if (isShown && result.Verdict == SeedVerdict.Failed && needsDiagnosis)
         {
             var parts = $"{result.Violation}".Split(NoteStart, 2);
-            parts[0] += $"\n  {Diagnose(request, options, result)}";
+            parts[0] += $"\n  {Diagnose(request, last.Options ?? options, result)}";
             result = result with { Violation = string.Join(NoteStart, parts) };
         }
 
@@ -39,7 +40,7 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
         return result with { CpuElsewhere = _cpu };
     }
 
-    /// <summary>Repeats a run for as long as it ends at a symptom that also occurs without a deployment.</summary>
+    /// <summary>Repeats a run for as long as it meets a wait or a failure that needs no deployment.</summary>
     /// <returns>The last run.</returns>
     public (WorkerRequest Request, SeedResult Result) RunPastUsualFailures(
         WorkerRequest request, ProgramOptions options)
@@ -48,11 +49,24 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
         while (true)
         {
             var result = RunOnce(request);
-            if (result.FailedSymptom is not { } kind || ControlWith(kind, options, request.Seed) is not { } found)
+            var found = WaitsOfStandbys(result, options);
+            if (found is null && result.FailedSymptom is { } kind)
+                found = ControlWith(kind, options, request.Seed);
+            if (found is null)
                 return (request, result);
             usual.AddRange(found);
             request = request with { Options = options with { UsualFailures = [.. usual] } };
         }
+    }
+
+    /// <summary>Returns the waits of a run that the previous build never gets past, either; null: none.</summary>
+    private IReadOnlyList<string>? WaitsOfStandbys(SeedResult result, ProgramOptions options)
+    {
+        List<string> usual = [.. result.UnexplainedWaits.Where(IsUsual)];
+        return usual.Count > 0 ? usual : null;
+
+        bool IsUsual(string wait) =>
+            _furtherSeeds.Any(seed => SymptomsOf(options, seed, BuildAge.Previous).Contains(wait));
     }
 
     /// <summary>Returns all symptoms of the first control run that has a certain one; null: none has it.</summary>

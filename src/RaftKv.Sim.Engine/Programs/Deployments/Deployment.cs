@@ -13,6 +13,7 @@ internal sealed class Deployment(
     MigrationJob? migration) : FaultInjector(run.World, Lanes.Services.Deployments[copies[0].Node.Index])
 {
     public const string MigrationSucceeds = "the migration succeeds";
+    public const string ListensAgain = "the service listens again";
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(50);
 
@@ -24,7 +25,11 @@ internal sealed class Deployment(
 
     private readonly bool _rollsBack = service.Previous!.Rollback && run.Seed % 2 == 0;
     private readonly HashSet<int> _upgraded = [];
+
+    /// <summary>The number of processes that each copy had started before its last replacement.</summary>
+    private readonly Dictionary<ProgramHost, int> _replacedProcesses = [];
     private Queue<DeploymentPlan.Step> _steps = [];
+    private bool _hasListenedBefore;
     private TimeSpan _origin;
     private TimeSpan _canary;
 
@@ -34,6 +39,8 @@ internal sealed class Deployment(
     public required Func<bool> IsClientIdle { get; init; }
 
     public required Readiness Readiness { get; init; }
+
+    public required Standbys Standbys { get; init; }
 
     /// <inheritdoc cref="FaultSettings.IsCalm"/>
     public required bool IsCalm { get; init; }
@@ -51,6 +58,9 @@ internal sealed class Deployment(
     public IEnumerable<string> Builds => copies.Select(copy => $"{copy.Node} has the {HostBuild.NameOf(copy.Build)}");
 
     public bool IsReplacing => Awaited is { IsMigration: false };
+
+    /// <summary>Whether the service listened before the deployment, and no copy has since it got its build.</summary>
+    public bool IsSilent => _hasListenedBefore && !copies.Any(HasListenedWithItsBuild);
 
     public MigrationJob? Migration => migration;
 
@@ -96,8 +106,16 @@ internal sealed class Deployment(
         });
     });
 
-    private static bool HasStarted(ProgramHost copy) =>
-        copy.HasEnded || (copy.NextBuild is null && Readiness.HasStarted(copy.Processes[^1]));
+    /// <summary>Returns whether the replacement of a copy is past its start, or is a standby.</summary>
+    public bool HasStarted(ProgramHost copy) =>
+        copy.HasEnded || (copy.NextBuild is null && Readiness.HasStarted(copy.Processes[^1]))
+        || Standbys.IsStandby(copy);
+
+    /// <summary>One silent copy may be a standby, but some copy must listen.</summary>
+    private bool IsReplaced(ProgramHost copy) => HasStarted(copy) && (!IsSilent || Standbys.MayStaySilent(service));
+
+    private bool HasListenedWithItsBuild(ProgramHost copy) =>
+        copy.Processes.Skip(_replacedProcesses.GetValueOrDefault(copy)).Any(process => process.Sockets.HasListened);
 
     private HostBuild BuildOf(int index, BuildAge age) =>
         HostBuild.Of(options.OnlyBuild ?? age, options, service, index + 1, code);
@@ -131,6 +149,7 @@ internal sealed class Deployment(
     private void Migrate()
     {
         HasBegun = true;
+        _hasListenedBefore = copies.Any(HasListenedWithItsBuild);
         if (migration is not { IsDue: true })
         {
             Record(copies[0], $"the deployment of {service.Name} begins");
@@ -152,7 +171,7 @@ internal sealed class Deployment(
         {
             _steps.Dequeue();
             Begin(() => Replace(step));
-            Await(copies[step.Copy], HasStarted);
+            Await(copies[step.Copy], IsReplaced);
         }));
     }
 
@@ -164,6 +183,7 @@ internal sealed class Deployment(
             return;
         var copy = copies[step.Copy];
         Record(copy, $"{copy.Node} is stopped, and gets the {HostBuild.NameOf(step.Build)}");
+        _replacedProcesses[copy] = copy.Processes.Count;
         copy.InstallAtNextStart(BuildOf(step.Copy, step.Build));
         if (copy.HasEnded)
             copy.Revive();

@@ -8,7 +8,10 @@ internal sealed class DeploymentTally(
 {
     private bool _hasMigrated;
 
-    public DeploymentCount Count { get; private set; } = initial;
+    /// <summary>Whether the service is one of ASP.NET Core, so that its requests can be told from probes.</summary>
+    private bool _showsRequests;
+
+    private DeploymentCount Count { get; set; } = initial;
 
     /// <summary>Finds out whether the client would see the end if no step had to wait.</summary>
     /// <param name="plan">The plan, whose times count from now.</param>
@@ -46,7 +49,10 @@ internal sealed class DeploymentTally(
     public void Notice(ServedRequest request)
     {
         var host = request.Process.Host;
-        if (!copies.Contains(host) || request.IsProbe)
+        if (!copies.Contains(host))
+            return;
+        _showsRequests = true;
+        if (request.IsProbe)
             return;
         Count = Count with { HasRequests = true };
         if (!_hasMigrated || !request.IsServed)
@@ -54,5 +60,19 @@ internal sealed class DeploymentTally(
         Count = host.Build == BuildAge.New
             ? Count with { ServedByNew = Count.ServedByNew + 1 }
             : Count with { ServedByPrevious = Count.ServedByPrevious + 1 };
+    }
+
+    /// <summary>Returns the count at the end of the seed.</summary>
+    public DeploymentCount Complete()
+    {
+        List<ProgramProcess> processes = [.. copies.SelectMany(copy => copy.Processes)];
+        var hasNewServed = _showsRequests
+            ? Count.ServedByNew > 0
+            : processes.Exists(process => process is { Build: BuildAge.New, Start.HasServed: true });
+        return Count with
+        {
+            HasPort = processes.Exists(process => process.Sockets.HasListened),
+            HasNewBuildServed = hasNewServed,
+        };
     }
 }

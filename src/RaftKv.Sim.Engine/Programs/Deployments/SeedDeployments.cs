@@ -12,6 +12,7 @@ internal sealed class SeedDeployments(
     private readonly ProgramOptions _options = context.Options;
     private readonly Witness _witness = Witness.Current;
     private readonly Readiness _readiness = new(run.World, Witness.Current.Requests);
+    private readonly Standbys _standbys = new(context.Options, databases);
     private readonly List<Deployment> _all = [];
     private readonly Dictionary<ProgramProcess, LockChain> _locks = [];
     private Symptoms? _symptoms;
@@ -27,6 +28,7 @@ internal sealed class SeedDeployments(
             IsClientWorking = IsClientWorking,
             IsClientIdle = () => Client?.Running?.Sockets.CalledHosts.Count == 0,
             Readiness = _readiness,
+            Standbys = _standbys,
             IsCalm = context.Faults.IsCalm,
         };
         _all.Add(deployment);
@@ -79,9 +81,13 @@ internal sealed class SeedDeployments(
                 if (deployment.IsReplacing)
                     limit += Readiness.LongestWait;
                 var hasMovedOn = _world.RunUntil(() => deployment.Awaited != host || !MustGoOn(deployment), limit);
-                if (!hasMovedOn && host is not null && _world.Failure is null)
-                    FailAt(host, limit);
+                if (!hasMovedOn && host is not null && _world.Failure is null && !_standbys.Accept(deployment))
+                    FailAt(deployment, host, limit);
             }
+
+            // If the outside APIs have ended with the client, a wait cannot be watched for longer.
+            if (_world.Failure is null)
+                _standbys.Accept(deployment);
         }
 
         bool MustGoOn(Deployment deployment) =>
@@ -106,13 +112,13 @@ internal sealed class SeedDeployments(
             return result;
         var builds = string.Join(", ", _all.SelectMany(deployment => deployment.Builds));
         _logs?.Complete();
-        var counts = _all.ConvertAll(deployment => deployment.Tally.Count);
+        var counts = _all.ConvertAll(deployment => deployment.Tally.Complete());
         // If a failure has ended the deployment, the waits are not why the client has missed its end.
         if (result.Verdict == SeedVerdict.Failed)
             counts = counts.ConvertAll(count => count with { OutlastsPlan = false, OutlastsPlannedRollback = false });
         // A symptom belongs to no single deployment. The summary prints it after all of them.
         counts[^1] = counts[^1] with { Notes = [.. _symptoms?.Notes ?? []] };
-        return (_symptoms?.AddTo(result) ?? result) with
+        return _standbys.AddTo(_symptoms?.AddTo(result) ?? result) with
         {
             Violation = result.Violation is { } violation ? $"{violation}\n  Builds: {builds}." : null,
             Deployments = counts,
@@ -144,6 +150,7 @@ internal sealed class SeedDeployments(
                 _locks[process] = chain;
         }
 
+        _all.ForEach(_standbys.Look);
         if (databases.Count > 0 && _all.Exists(deployment => deployment.IsPending))
             _world.After(_lockInterval, WatchLocks);
     }
@@ -156,11 +163,15 @@ internal sealed class SeedDeployments(
         _world.Network.SetConditions(network);
     }
 
-    private void FailAt(ProgramHost host, TimeSpan limit)
+    private void FailAt(Deployment deployment, ProgramHost host, TimeSpan limit)
     {
         var details = $"after {Seconds.Duration(limit)} without faults; its last output: {host.LastOutput}";
         if (host.IsMigration)
             _world.Fail(Deployment.MigrationSucceeds, $"{host.Node} has not exited {details}");
+        else if (deployment.HasStarted(host))
+            _world.Fail(Deployment.ListensAgain,
+                $"{deployment.Service.Name} listened before the deployment, but none of its copies does now. "
+                + $"{host.Node} has opened no port {details}");
         else
             _world.Fail("the deployment ends", $"{host.Node} has not completed its start {details}");
     }

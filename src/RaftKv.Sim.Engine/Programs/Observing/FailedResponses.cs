@@ -15,13 +15,14 @@ internal sealed class FailedResponses
         var kind = (request.Route, request.Status);
         var before = _kinds.GetValueOrDefault(kind)?.Count ?? 0;
         var text = $"on {request.Process.Host.Node}, {request.Name} got status {request.Status}";
-        _kinds[kind] = new Failure(text, request.Status, before + 1, request.Process.Scheduler.NowTicks);
+        _kinds[kind] = new Failure(text, MayBeOverload(request), before + 1, request.Process.Scheduler.NowTicks);
     }
 
+    /// <summary>No overload explains the rejection of a request, or an exception that is no outage.</summary>
+    private static bool MayBeOverload(ServedRequest request) => request.Exception is { } thrown
+        ? Outages.Explain(thrown) || LogLine.SuggestsOverload($"{thrown.GetType().Name}: {thrown.Message}")
+        : request.Status is >= 500 or 408 or 429;
+
     /// <summary>A failure, with the text and the time of its last repetition.</summary>
-    internal sealed record Failure(string Text, int Status, long Count, long LastTicks)
-    {
-        /// <summary>Whether the server rejects the request itself, so that no overload explains it.</summary>
-        public bool IsRejection => Status is < 500 and not (408 or 429);
-    }
+    internal sealed record Failure(string Text, bool MayBeOverload, long Count, long LastTicks);
 }

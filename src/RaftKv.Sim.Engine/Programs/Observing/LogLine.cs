@@ -13,6 +13,9 @@ internal static partial class LogLine
     /// <summary>Returns whether a line may be the message or the exception of the entry above it.</summary>
     public static bool IsDetail(string line) => Detail().IsMatch(line);
 
+    /// <summary>Returns whether an error tells of a timeout, or of a resource that is used up.</summary>
+    public static bool SuggestsOverload(string text) => Overload().IsMatch(text);
+
     /// <summary>Returns whether a line has a code that is no part of a longer number or identifier.</summary>
     public static bool HasCode(string line, string code) => Number().Matches(line).Any(match => match.Value == code);
 
@@ -30,6 +33,12 @@ internal static partial class LogLine
         ^[\W\dTZ]*(crit:|FTL\b|FATAL[\s|\]]) | "(@l|(?i:(log)?level))":\s?"(?i:fatal|critical)"
         """, RegexOptions.IgnorePatternWhitespace | RegexOptions.CultureInvariant)]
     private static partial Regex Fatal();
+
+    [GeneratedRegex("""
+        timed?[\s-]?out | deadline | cancel | too\s?many | exhausted | overload | busy | unavailable | throttl
+        | rate\s?limit | circuit | \b(429|503|504)\s\(
+        """, RegexOptions.IgnorePatternWhitespace | RegexOptions.IgnoreCase | RegexOptions.CultureInvariant)]
+    private static partial Regex Overload();
 
     [GeneratedRegex(@"^(\s|[\w.]+Exception\b)")]
     private static partial Regex Detail();

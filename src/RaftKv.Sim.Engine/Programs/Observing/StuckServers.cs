@@ -23,18 +23,20 @@ internal sealed class StuckServers
     }
 
     /// <summary>True if a server still repeats an error in the second half of the wait.</summary>
-    public bool KeepsFailing => _servers.Exists(server => server.Errors.MostRepeated() is { Count: > 1 } error
-        && IsRecent(error.LastTicks));
+    public bool KeepsFailing => RecurringErrors.Any();
 
-    /// <summary>True if a server still rejects a request in the second half of the wait, as with status 401.</summary>
-    public bool KeepsRejecting =>
-        _responses.MostRepeated is { Count: > 1, IsRejection: true } failure && IsRecent(failure.LastTicks);
+    /// <summary>True if an error or a response that no overload causes still recurs then, such as status 401.</summary>
+    public bool IsExplained => RecurringErrors.Any(error => !LogLine.SuggestsOverload(error.Text))
+        || (_responses.MostRepeated is { Count: > 1, MayBeOverload: false } failure && IsRecent(failure.LastTicks));
 
     /// <summary>True if no server is down, or has restarted since the repair.</summary>
     public bool AllKeptRunning => _servers.TrueForAll(server => EndOf(server) is null);
 
     /// <summary>True if there are servers, and the network has delivered a message since the repair.</summary>
     public bool HasTraffic => Messages > _messagesAtRepair;
+
+    private IEnumerable<LoggedErrors.Error> RecurringErrors => _servers.Select(server => server.Errors.MostRepeated())
+        .OfType<LoggedErrors.Error>().Where(error => error.Count > 1 && IsRecent(error.LastTicks));
 
     private long Messages => _servers is [var any, ..] ? any.World.Network.MessageCount : 0;
 

@@ -66,7 +66,7 @@ internal sealed class BrokerChannel
                 Settle(method, fields);
                 break;
             case AmqpMethod.BasicRecover:
-                ReturnAll();
+                ForgetAll().ForEach(delivery => delivery.Queue.Requeue(delivery.Message));
                 Send(AmqpWriter.Of(AmqpMethod.BasicRecoverOk));
                 break;
             case AmqpMethod.TxSelect:
@@ -80,8 +80,9 @@ internal sealed class BrokerChannel
     public void Deliver(Consumer consumer, QueuedMessage queued)
     {
         var method = AmqpWriter.Of(AmqpMethod.BasicDeliver).Text(consumer.Tag);
+        var content = consumer.Queue.ContentOf(queued);
         HandOut(method, new Delivery(consumer.Queue, queued, consumer), consumer.NeedsAcks);
-        Send(method, queued.Message);
+        Send(method, content);
     }
 
     /// <summary>Tells a consumer that its queue is gone.</summary>
@@ -96,7 +97,7 @@ internal sealed class BrokerChannel
     {
         IsClosed = true;
         _consumers.ToList().ForEach(Cancel);
-        ReturnAll();
+        ForgetAll().ForEach(delivery => delivery.Queue.Return(delivery.Message));
     }
 
     private void SetPrefetch(AmqpReader fields)
@@ -157,8 +158,9 @@ internal sealed class BrokerChannel
         }
 
         var method = AmqpWriter.Of(AmqpMethod.BasicGetOk);
+        var content = queue.ContentOf(queued);
         HandOut(method, new Delivery(queue, queued, null), needsAck: !fields.Bits()[0]);
-        Send(method.Long(queue.Count), queued.Message);
+        Send(method.Long(queue.Count), content);
     }
 
     /// <summary>Gives a message the next delivery tag, and adds the fields that describe it to a method.</summary>
@@ -191,17 +193,13 @@ internal sealed class BrokerChannel
         foreach (var (queue, queued, _) in tags.Select(Forget))
         {
             if (requeues)
-                queue.Return(queued);
+                queue.Requeue(queued);
             else
                 queue.Remove(queued, method == AmqpMethod.BasicAck ? null : "rejected");
         }
     }
 
-    private void ReturnAll()
-    {
-        foreach (var (queue, queued, _) in _unacknowledged.Keys.ToList().Select(Forget))
-            queue.Return(queued);
-    }
+    private List<Delivery> ForgetAll() => _unacknowledged.Keys.ToList().ConvertAll(Forget);
 
     private Delivery Forget(long tag)
     {

@@ -43,6 +43,11 @@ internal sealed class BrokerQueue(VirtualHost host, string name, AmqpTable argum
 
     private string Overflow => arguments.TextOf("x-overflow") ?? "drop-head";
 
+    private bool IsQuorum => QueueArguments.TypeOf(arguments) == QueueArguments.Quorum;
+
+    /// <summary>A negative limit is none, as in RabbitMQ 4. An absent one is none, as in RabbitMQ 3.</summary>
+    private long? DeliveryLimit => arguments.NumberOf(QueueArguments.DeliveryLimit);
+
     public void Use() => _usedTicks = host.NowTicks;
 
     /// <returns>False if the queue is full, and refuses the message.</returns>
@@ -65,8 +70,17 @@ internal sealed class BrokerQueue(VirtualHost host, string name, AmqpTable argum
     }
 
     /// <summary>Returns whether the queue writes a message to the disk.</summary>
-    public bool Stores(BrokerMessage message) =>
-        IsDurable && (message.IsPersistent || arguments.TextOf("x-queue-type") == "quorum");
+    public bool Stores(BrokerMessage message) => IsDurable && (message.IsPersistent || IsQuorum);
+
+    /// <summary>Returns a message as its next delivery shows it. A quorum queue counts the earlier ones.</summary>
+    public BrokerMessage ContentOf(QueuedMessage queued)
+    {
+        if (!IsQuorum || queued.Deliveries == 0)
+            return queued.Message;
+        var headers = queued.Message.Headers();
+        headers["x-delivery-count"] = AmqpField.Of(queued.Deliveries);
+        return queued.Message.WithHeaders(headers);
+    }
 
     /// <summary>Takes the first message. The caller must <see cref="Remove"/> or <see cref="Return"/> it.</summary>
     public QueuedMessage? Take()
@@ -81,10 +95,25 @@ internal sealed class BrokerQueue(VirtualHost host, string name, AmqpTable argum
     /// <summary>Puts a delivered message back into its old place.</summary>
     public void Return(QueuedMessage message)
     {
-        if (message.Deliveries > arguments.NumberOf("x-delivery-limit"))
+        if (DeliveryLimit >= 0 && message.Deliveries > DeliveryLimit)
             Remove(message, "delivery_limit");
         else
             MakeReady(message);
+    }
+
+    /// <summary>Takes back a message at a client's request. With a negative limit, it becomes the last one.</summary>
+    public void Requeue(QueuedMessage message)
+    {
+        if (DeliveryLimit is null or >= 0)
+        {
+            Return(message);
+            return;
+        }
+
+        var moved = message with { Number = ++_lastNumber };
+        Remove(message);
+        MakeReady(moved);
+        _unflushed.Add((moved, false));
     }
 
     /// <summary>Removes a message that was taken.</summary>

@@ -1,14 +1,19 @@
 namespace RaftKv.Sim.Programs;
 
-/// <summary>The arguments of a queue that RabbitMQ knows. It ignores all others, also in a redeclaration.</summary>
+/// <summary>
+/// The arguments of a queue that RabbitMQ knows. It ignores all others, also in a redeclaration. A declaration is
+/// refused only if both version 3.10 and version 4.2 refuse it.
+/// </summary>
 internal static class QueueArguments
 {
     public const string Quorum = "quorum";
+    public const string DeliveryLimit = "x-delivery-limit";
 
     private const string Classic = "classic";
     private const string Type = "x-queue-type";
     private const string DeadLetterExchange = "x-dead-letter-exchange";
     private const string DeadLetterKey = "x-dead-letter-routing-key";
+    private const string LeaderLocator = "x-queue-leader-locator";
 
     private static readonly Argument[] _known =
     [
@@ -24,12 +29,12 @@ internal static class QueueArguments
         new("x-queue-mode", OneOf("default", "lazy"), Classic),
         new("x-queue-version", value => value.Number is 1 or 2, Classic),
         new("x-queue-master-locator", _ => true, Classic),
-        new("x-delivery-limit", IsCount, Quorum),
+        new(DeliveryLimit, value => value.Number is not null, Quorum),
         new("x-dead-letter-strategy", OneOf("at-most-once", "at-least-once"), Quorum),
         new("x-max-in-memory-length", IsCount, Quorum),
         new("x-max-in-memory-bytes", IsCount, Quorum),
         new("x-quorum-initial-group-size", value => value.Number > 0, Quorum),
-        new("x-queue-leader-locator", OneOf("client-local", "balanced", "random", "least-leaders"), Quorum),
+        new(LeaderLocator, OneOf("client-local", "balanced", "random", "least-leaders", "min-masters")),
     ];
 
     public static string TypeOf(AmqpTable arguments) => arguments.Find(Type)?.Content ?? Classic;
@@ -54,7 +59,11 @@ internal static class QueueArguments
         var type = TypeOf(current);
         return type != TypeOf(wanted)
             ? Type
-            : Array.Find(_known, argument => argument.AppliesTo(type) && !IsSame(argument.Name))?.Name;
+            : Array.Find(_known, argument => IsCompared(argument) && !IsSame(argument.Name))?.Name;
+
+        // Version 3 ignores a leader locator that is added to a classic queue. Only version 4 creates one with it.
+        bool IsCompared(Argument argument) => argument.AppliesTo(type)
+            && !(type == Classic && argument.Name == LeaderLocator && !current.ContainsKey(LeaderLocator));
 
         bool IsSame(string name) => current.Find(name)?.IsLike(wanted.Find(name)) ?? !wanted.ContainsKey(name);
     }

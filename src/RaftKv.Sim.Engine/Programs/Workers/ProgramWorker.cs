@@ -74,6 +74,7 @@ internal static class ProgramWorker
         var framework = new FrameworkState();
         var statics = FrameworkStatics.Install();
         var finalizers = new FinalizerPause();
+        FinalizerPause.IgnoreExceptions();
         while (requests.ReadLine() is { } line)
         {
             var cpuBefore = Environment.CpuUsage.TotalTime;

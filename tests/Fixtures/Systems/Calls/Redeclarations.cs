@@ -20,9 +20,9 @@ internal sealed partial class Redeclarations(int seed) : GeneratedCalls(seed)
         ("x-dead-letter-exchange", "a", "b"), ("x-dead-letter-routing-key", "a", "b"),
         ("x-max-length", 1, -1), ("x-max-length-bytes", 1, 2), ("x-overflow", "drop-head", "unknown"),
         ("x-single-active-consumer", false, true), ("x-max-priority", 1, 256), ("x-queue-mode", "default", "lazy"),
-        ("x-queue-version", 1, 3), ("x-queue-master-locator", "random", "client-local"), ("x-delivery-limit", 1, 2),
-        ("x-dead-letter-strategy", "at-most-once", "unknown"), ("x-max-in-memory-length", 1, 2),
-        ("x-max-in-memory-bytes", 1, 2), ("x-quorum-initial-group-size", 1, 0),
+        ("x-queue-version", 1, 3), ("x-queue-master-locator", "random", "client-local"),
+        ("x-delivery-limit", 1, -1), ("x-dead-letter-strategy", "at-most-once", "unknown"),
+        ("x-max-in-memory-length", 1, 2), ("x-max-in-memory-bytes", 1, 2), ("x-quorum-initial-group-size", 1, 0),
         ("x-queue-leader-locator", "balanced", "client-local"), ("x-unknown", 1, 2),
     ];
 
@@ -36,6 +36,7 @@ internal sealed partial class Redeclarations(int seed) : GeneratedCalls(seed)
     [
         .. from kind in new[] { "classic", "quorum", Exchange }
            from each in kind == Exchange ? _ofExchanges : _ofQueues
+           where (kind, each.Key) is not ("classic", "x-queue-leader-locator") // RabbitMQ 3 and 4 differ
            from pair in PairsOf(each.One, each.Other)
            select (kind, each.Key, pair.First, pair.Second),
     ];
