@@ -13,7 +13,7 @@ internal static class PeerBench
     private static readonly string[] _ofSmallStore =
         ["leader", "single", "follower", "failover", "kubernetes", "narrow"];
     private static readonly string[] _ofLargeStore = ["restart", "join"];
-    private static readonly string[] _parts = [.. _ofSmallStore, "long", .. _ofLargeStore];
+    private static readonly string[] _parts = [.. _ofSmallStore, "long", .. _ofLargeStore, "rolling"];
     private static readonly string[] _operations = ["put", "get"];
     private static readonly LongValueRun[] _longValues = [new(16, callers: 16), new(256, callers: 8)];
 
@@ -76,6 +76,13 @@ internal static class PeerBench
         {
             using var run = new RecoveryRun(peer.EtcdCommand!);
             await foreach (var row in run.MeasureAsync(parts))
+                yield return (peer.Name, row);
+        }
+
+        foreach (var peer in parts.Contains("rolling") ? peers.Where(peer => peer.HasEtcdApi) : [])
+        {
+            using var run = new RollingRestartRun(peer.EtcdCommand!);
+            await foreach (var row in run.MeasureAsync())
                 yield return (peer.Name, row);
         }
     }

@@ -37,6 +37,22 @@ public sealed class SingleServerScenarios
     }
 
     [Theory]
+    [InlineData(1, 0, 0)]
+    [InlineData(1, 200, 200)]
+    [InlineData(2, 0, 300)]
+    public void The_only_voter_waits_at_its_start_for_nothing_but_its_promise(int voters, int promiseMs, int waitMs)
+    {
+        var promises = new StoredPromises(TimeSpan.FromMilliseconds(promiseMs), default);
+        var server = new TestServer(1, voters, Recovered(3, Entries(1, 2, 3)) with { Promises = promises });
+
+        server.Step(Input.Gone(NodeId.None));
+        server.Elapse();
+
+        Assert.Equal(waitMs * TimeSpan.TicksPerMillisecond, server.Now);
+        Assert.Equal(voters == 1 ? Role.Leader : Role.Candidate, server.Raft.Role);
+    }
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_leader_that_was_alone_stays_leader_when_a_server_joins(bool promotes)

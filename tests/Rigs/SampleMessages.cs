@@ -14,7 +14,11 @@ internal static class SampleMessages
         yield return new(from, to, term, 4, new RequestVote(new(5), new(2), true));
         yield return new(from, to, term, 4, new VoteReply(true));
         yield return new(from, to, term, 4, new AppendEntries(new(5), new(2), new(5), new[] { entry }, 8));
-        yield return new(from, to, term, 4, new AppendReply(false, new(5), new(2), 8, true) { Promise = new(9) });
+        yield return new(from, to, term, 4, new AppendReply(false, new(5), new(2), 8, true)
+        {
+            Promise = new(9),
+            UnappliedKilobytes = 10,
+        });
         yield return new(from, to, term, 4, new InstallSnapshot(
             snapshot, 10, 20, "piece"u8.ToArray(), Configuration.Of(from)));
         yield return new(from, to, term, 4, new SnapshotReply(snapshot, 15, false));

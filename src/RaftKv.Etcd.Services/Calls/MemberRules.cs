@@ -67,8 +67,8 @@ internal sealed class MemberRules(Store store, UserRules users)
         var needed = Raft.CommitIndex.Value * ReadyShare;
         var channels = new MemberChannels(store.Node, GroupId.First);
         var status = await channels.AskStatusAsync(learner, Raft.Options.MemberCallTimeout);
-        // Clients repeat a promotion after this error.
-        if (status is null || status.Commit.Value + 1 < needed)
+        // Clients repeat a promotion after this error. A learner commits a snapshot long before it has loaded it.
+        if (status is null || status.Applied.Value + 1 < needed)
             throw Failures.LearnerNotInSync();
     }
 }

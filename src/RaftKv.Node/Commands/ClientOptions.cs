@@ -126,6 +126,9 @@ internal sealed class ClientOptions
             result.AddError($"{name} is not UTF-8. To store other bytes, use `put --value-file`.");
     }
 
+    /// <summary>Whether the user has given <see cref="Timeout"/>.</summary>
+    public bool HasOwnTimeout(ParseResult parsed) => parsed.GetResult(Timeout) is { Implicit: false };
+
     /// <summary>Creates a Clerk for the nodes that the command line names.</summary>
     /// <exception cref="UsageException">There is no address, or one is malformed.</exception>
     public Clerk Connect(ParseResult parsed) =>

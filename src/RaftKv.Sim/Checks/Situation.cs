@@ -176,6 +176,12 @@ internal enum Situation
     /// <summary>A leader sends entries that only its disk still has.</summary>
     SpilledEntriesSent,
 
+    /// <summary>A member of a large store restarts, and gets entries that the leader's log has dropped.</summary>
+    RestartWithoutSnapshot,
+
+    /// <summary>A leader is asked to promote a learner that restores a snapshot.</summary>
+    PromotionDuringRestore,
+
     /// <summary>A call of the etcd API loses its key while it waits for a lock or an election.</summary>
     WaiterLosesItsKey,
 

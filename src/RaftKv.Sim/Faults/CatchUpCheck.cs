@@ -1,6 +1,7 @@
-using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -9,61 +10,45 @@ namespace RaftKv.Sim.Faults;
 
 /// <summary>
 /// Fills a store at rest far beyond the memory of its log, while a follower is cut off. The follower must then catch up
-/// while a client writes, although each restore takes time by its size, and although its connections break.
+/// while a client writes, although each restore takes time by its size, and although its connections break. In half of
+/// the runs it is a learner, for whose vote an operator asks all the time.
 /// </summary>
-internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, LargeStore store)
 {
     public const string Property = "a large store catches up under writes";
 
-    private const int ValueBytes = 2 * 1024;
-    private const int Values = 24;
-    private const int LogBytes = 6 * ValueBytes;
-
     /// <summary>The bytes that the follower restores in the time of one write.</summary>
-    private const int RestoredBytesPerWrite = 3 * ValueBytes;
+    private const int RestoredBytesPerWrite = 3 * LargeStore.ValueBytes;
 
     /// <summary>The first snapshot may be one that the leader began to send while the follower was cut off.</summary>
     private const int MostRestores = 2;
 
-    private const int MostWrites = 20 * Values;
-
     private readonly List<(long AtWrite, TaskCompletionSource End)> _delays = [];
-    private int _writes;
     private bool _hasCaughtUp;
-
-    /// <summary>Whether the values are allowed, and much larger than everything else.</summary>
-    public bool IsPossible => configuration is
-    {
-        Kind: not SeedKind.Hours, Operator: null, Etcd: null, Shards: 0, ClusterFaults.ConnectsSlowly: false,
-        HostsClass: not true, SideGroups: 0, Operations: null or { HasTally: false, HasUsers: false },
-        Sizes.SpilledStates: > 0,
-        Storage: { UnlikeServers: 0, Limits: { MaxStoreBytes: 0, MaxValueBytes: >= ValueBytes } },
-    }
-        && Members.All(member => member.Server?.StateMachine.StateBytes < Values * ValueBytes)
-        && Members.Any(Overtaking.CanSpare) && !cluster.HasRefusedMember();
-
-    private IEnumerable<Machine> Members =>
-        cluster.Machines.Where(machine => cluster.Current.Groups[0].Members!.Find(machine.Member.Id) is not null);
-
-    /// <summary>Leaves the follower a heartbeat and several round trips for each entry.</summary>
-    private TimeSpan Pause => configuration.Raft.HeartbeatInterval + (8 * (configuration.Faults.Latency
-        + configuration.ClusterFaults.FarLatency + configuration.Faults.FlushLatency));
 
     public void Run()
     {
-        RestartWithSmallLog();
-        var follower = Swarm.Pick(world.Choose, "follower", [.. Members.Where(Overtaking.CanSpare)]);
-        var write = StartWriter(Members.Where(member => member != follower));
+        store.RestartWithSmallLog();
+        var follower = Swarm.Pick(world.Choose, "follower", [.. store.Members.Where(store.CanSpare)]);
+        var replica = store.ServerOn(follower)!.Replica;
+        // A leader may refuse a learner of an older release.
+        var awaitsVote = world.Choose.Choose("learner", 2) == 1 && !cluster.KeepsOlderRelease(follower.Id);
+        store.StartWriter(store.Members.Where(member => member != follower));
         cluster.SetLinks(follower.Host, isUp: false);
-        while (_writes < Values)
-            write();
+        store.Write(LargeStore.Values);
+        if (awaitsVote)
+        {
+            // Until then, the leader of a shard would promote it again.
+            world.Sleep(store.ElectionTimeout);
+            RequireRole(replica.Raft.Id, MemberChangeKind.Demote, MemberRole.Learner);
+        }
+
         cluster.Reconnect(follower.Host);
         BreakConnections(follower);
-        RequireCatchUp(follower, write);
-        new Settling(world, cluster, configuration).Require(
-            Leftovers.Property, configuration.ElectionTimeout * 50, "the catch-up", () => Members
-                .Where(member => member.Server?.Replica.Spill.Bytes > 0)
-                .Select(member => $"{member.Address} has spilled entries").FirstOrDefault());
+        RequireCatchUp(follower, replica, awaitsVote);
+        if (awaitsVote)
+            RequireRole(replica.Raft.Id, MemberChangeKind.Promote, MemberRole.Voter);
+        store.RequireNoSpill();
     }
 
     private static void BreakConnections(Machine machine)
@@ -72,72 +57,49 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, SeedConfi
             connection.Break();
     }
 
-    private static KvServerOptions WithSmallLog(KvServerOptions options) => options with
+    private void RequireRole(NodeId member, MemberChangeKind kind, MemberRole role)
     {
-        Replica = options.Replica with
+        var end = world.Now + Waiting.Patience;
+        while (store.Group.Members!.Find(member)?.Role != role)
         {
-            Raft = options.Replica.Raft with { SnapshotBytesPerSecond = 0, PreVote = true },
-            MaxLogBytes = LogBytes,
-            TrailingBytes = LogBytes / 8,
-        },
-        Storage = options.Storage with { SegmentBytes = 4 * LogBytes, SnapshotChunkBytes = LogBytes },
-    };
-
-    private void RestartWithSmallLog()
-    {
-        cluster.Configure(WithSmallLog);
-        foreach (var member in Members)
-        {
-            member.Host.Crash(isPowerLoss: false);
-            member.Host.Start();
+            if (world.Now > end)
+                world.Fail(Property, $"{member} does not become a {role}; {cluster.DescribeFollowers()}");
+            Ask(new MemberChange(kind, member));
+            world.Sleep(store.Pause);
         }
-
-        world.Await("a restart with a small log", () => cluster.IsSettled() && Members.Any(Overtaking.CanSpare));
     }
 
-    /// <returns>An action that overwrites the next value, and waits for the result.</returns>
-    private Action StartWriter(IEnumerable<Machine> servers)
+    private void Ask(MemberChange change)
     {
-        var options = new ClerkOptions
-        {
-            ClusterId = SimCluster.ClusterId,
-            Endpoints = [.. servers.Select(server => server.Address)],
-            OperationTimeout = Timeout.InfiniteTimeSpan,
-        };
-        Clerk? clerk = null;
-        var host = world.AddNode("writer", platform => clerk = new Clerk(platform, options));
-        host.Start();
-        return () =>
-        {
-            Task? put = null;
-            host.Post(() => put = clerk!.PutAsync($"ballast{_writes % Values}", new byte[ValueBytes]).AsTask());
-            world.Await("a write beside a follower that is behind", () => put is { IsCompleted: true });
-            // A short session may expire during an election.
-            if (put!.Exception?.InnerException is not ClerkOutcomeUnknownException)
-                put.GetAwaiter().GetResult();
-            _writes++;
-        };
+        if (store.Leader is { } leader)
+            cluster.MachineOf(leader).Host.Post(() => _ = leader.Replica.ChangeMembershipAsync([change]));
     }
 
-    private void RequireCatchUp(Machine follower, Action write)
+    private void RequireCatchUp(Machine follower, Replica<KvResult> replica, bool awaitsVote)
     {
-        var replica = follower.Server!.Replica;
         var restores = new List<Term>();
         replica.SnapshotInstalled += () => restores.Add(replica.Raft.Term);
         // A restore waits twice.
         replica.HoldRestores(() => _hasCaughtUp ? Task.CompletedTask : DelayFor(replica.Snapshots.NewestBytes / 2));
-        var breaksAt = _writes + world.Choose.Choose("connections break", Values);
-        for (var goal = cluster.Checks.LastCommitted; replica.Applied < goal; world.Sleep(Pause))
+        var breaksAt = store.Writes + world.Choose.Choose("connections break", LargeStore.Values);
+        for (var goal = store.Group.Checks.LastCommitted; replica.Applied < goal; world.Sleep(store.Pause))
         {
             // Each leader has its own spill.
-            if (restores.Count(term => term == replica.Raft.Term) > MostRestores || _writes > MostWrites)
+            if (restores.Count(term => term == replica.Raft.Term) > MostRestores
+                || store.Writes > LargeStore.MostWrites)
                 world.Fail(Property, $"{replica.Raft.Id} has restored {restores.Count} snapshots during "
-                    + $"{_writes - Values} writes, and is still behind; {cluster.DescribeFollowers()}");
-            goal = cluster.Checks.LastCommitted;
-            write();
-            if (_writes == breaksAt)
+                    + $"{store.Writes - LargeStore.Values} writes, and is still behind; {cluster.DescribeFollowers()}");
+            goal = store.Group.Checks.LastCommitted;
+            if (awaitsVote && replica.State.IsRestoring)
+            {
+                cluster.Situations.Reach(Situation.PromotionDuringRestore);
+                Ask(new MemberChange(MemberChangeKind.Promote, replica.Raft.Id));
+            }
+
+            store.Write();
+            if (store.Writes == breaksAt)
                 BreakConnections(follower);
-            EndDelays(_writes);
+            EndDelays(store.Writes);
         }
 
         _hasCaughtUp = true;
@@ -148,7 +110,7 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, SeedConfi
     private Task DelayFor(long bytes)
     {
         var end = new TaskCompletionSource();
-        _delays.Add((_writes + 1 + (bytes / RestoredBytesPerWrite), end));
+        _delays.Add((store.Writes + 1 + (bytes / RestoredBytesPerWrite), end));
         return end.Task;
     }
 

@@ -46,7 +46,7 @@ internal static class Duties
             CheckChange(raft, input.Changes!, effects);
         else if (choosesSuccessor && raft.Successor != NodeId.None)
             Require(raft, !HasBetterSuccessor(raft), "choose the responding voter with the longest log");
-        else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != deadline)
+        else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != deadline && !raft.IsOnlyVoter)
             Require(raft, turns.IsInTurn(raft, input.Target), "take its turn in a fast failover");
         else if (input.Message is { Kind: MessageKind.AppendEntries } message && message.From == raft.Leader)
             Require(raft, message.Term < raft.Term || Knows(raft, message.AppendEntries), "learn what is committed");

@@ -109,6 +109,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         if (hosted is { StartsAuto: true })
             raft = raft with { PreVoters = AllServers };
         var ending = TestsServers ? choose.Choose("last drills", 4) : 0;
+        var restarts = ending == 3 && choose.Choose("rolling restart", 2) == 1;
         return new SeedConfiguration
         {
             Kind = Kind,
@@ -138,7 +139,8 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             TracesRequests = TestsServers && choose.Choose("request traces", HostsClass ? 3 : 10) == 1,
             Inspects = ending == 1,
             ChecksShrinking = ending == 2,
-            ChecksCatchUp = ending == 3,
+            ChecksCatchUp = ending == 3 && !restarts,
+            ChecksRollingRestart = restarts,
             ChecksStoreAlone = TestsServers && Often(choose, "store alone"),
             HeldFileEvery = TestsServers ? ElectionTimeout * choose.One(Faults.HeldFileEvery) : default,
         };

@@ -77,6 +77,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it ends with a <see cref="Sim.Faults.CatchUpCheck"/>, if its limits allow that.</summary>
     public bool ChecksCatchUp { get; init; }
 
+    /// <summary>Whether it ends with a <see cref="Sim.Faults.RollingRestartCheck"/>, if that is possible.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ChecksRollingRestart { get; init; }
+
     /// <summary>Whether all requests have spans; see <see cref="Checks.SpanCheck"/>.</summary>
     public bool TracesRequests { get; init; }
 

@@ -55,23 +55,27 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
     }
 
     public async ValueTask<ClusterMembers> AskMembersAsync(
-        MembershipRequest request, CancellationToken cancellationToken)
+        MembershipRequest request, CancellationToken cancellationToken, Action<string>? busy = null)
     {
-        var reply = await AdministerAsync(request, cancellationToken).OnLoopOrPool();
+        var reply = await AdministerAsync(request, cancellationToken, busy).OnLoopOrPool();
         return reply.Value is { } bytes && ConfigurationCodec.TryDecode(bytes.Span, out var configuration)
             ? new ClusterMembers(configuration, Leader(configuration, reply.LeaderAddress))
             : throw new ClerkUnavailableException("The server's list of members cannot be decoded.");
     }
 
     /// <summary>Sends a request to the leader, with retries.</summary>
-    public Task<KvReply> AdministerAsync(AdministrationRequest request, CancellationToken callers) =>
+    /// <param name="request">The request.</param>
+    /// <param name="callers">Ends the call.</param>
+    /// <param name="busy">Gets the reason of each answer that says to wait, on the loop.</param>
+    public Task<KvReply> AdministerAsync(
+        AdministrationRequest request, CancellationToken callers, Action<string>? busy = null) =>
         loop.RunAsync(async () =>
         {
             store.RequireOpen();
             using var either = CancellationTokenSource.CreateLinkedTokenSource(callers, store.Closing);
             var budget = store.Attempts.NewBudget(options.OperationTimeout, either.Token);
             var (reply, inDoubt) = await store.Attempts.SettleAsync(
-                (channel, timeout) => channel.CallAsync(request, timeout, budget.Stop), budget);
+                (channel, timeout) => ReportBusyAsync(channel.CallAsync(request, timeout, budget.Stop), busy), budget);
             return reply?.Status switch
             {
                 KvStatus.Ok => reply,
@@ -83,6 +87,14 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
                 _ => throw ClerkFailures.Rejected(request, reply.Result),
             };
         });
+
+    private static async Task<RpcResult> ReportBusyAsync(Task<RpcResult> attempt, Action<string>? busy)
+    {
+        var result = await attempt;
+        if (result.Reply is { Status: KvStatus.Busy, Detail: { } reason })
+            busy?.Invoke(reason);
+        return result;
+    }
 
     private void RequireEndpoint(string server)
     {

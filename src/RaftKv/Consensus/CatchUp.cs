@@ -13,6 +13,9 @@ internal sealed class CatchUp
 
     public void Restart(LogIndex lastIndex, long now) => (_goal, _began, _lastRound) = (lastIndex, now, long.MaxValue);
 
+    /// <summary>Forgets the last round, because the follower has a snapshot to restore.</summary>
+    public void Interrupt() => _lastRound = long.MaxValue;
+
     /// <summary>
     /// Records that the follower has the log up to <paramref name="match"/>, and the leader up to
     /// <paramref name="lastIndex"/>.

@@ -5,7 +5,8 @@ namespace RaftKv.Consensus;
 /// The rule: a server stands when neither a leader nor an election has made progress for a whole timeout. So the timer
 /// restarts when the leader's data arrives, when this server votes or stands, and when it could not have stood before.
 /// A request that this server refuses is no progress. Progress that needs a flush gets more time on slow disks. Only
-/// the proof that the leader's process has ended shortens the wait: then the voters hurry, and stand in turns.
+/// the proof that the leader's process has ended shortens the wait: then the voters hurry, and stand in turns. The
+/// only voter of a cluster does not wait at its start.
 /// </remarks>
 internal sealed class ElectionTimer(RaftOptions options, RandomBelow random)
 {
@@ -51,6 +52,9 @@ internal sealed class ElectionTimer(RaftOptions options, RandomBelow random)
         var turn = voters.Count(voter => voter < options.Id) + (voters.Length * StepsBelowHighestPriority);
         Deadline = Math.Min(Deadline, now + (turn * TurnTicks));
     }
+
+    /// <summary>Stands at this time at the latest.</summary>
+    public void StandBy(long time) => Deadline = Math.Min(Deadline, time);
 
     public bool IsHurrying(long now) => now < _hurryUntil;
 

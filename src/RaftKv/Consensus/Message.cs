@@ -53,6 +53,7 @@ public readonly record struct Message
     private readonly Term _entryTerm;
     private readonly long _extra;
     private readonly long _total;
+    private readonly int _kilobytes;
     private readonly bool _flag;
     private readonly bool _isBlank;
     private readonly ReadOnlyMemory<LogEntry> _entries;
@@ -89,9 +90,12 @@ public readonly record struct Message
 
     /// <summary>Wraps the response to entries.</summary>
     public Message(NodeId from, NodeId to, Term term, long number, in AppendReply body)
-        : this(MessageKind.AppendReply, from, to, term, number) =>
+        : this(MessageKind.AppendReply, from, to, term, number)
+    {
         (_flag, _index, _entryTerm, _isBlank, _total, _extra) =
             (body.Accepted, body.Index, body.ConflictTerm, body.IsBlank, body.Round, body.Promise.Ticks);
+        _kilobytes = body.UnappliedKilobytes;
+    }
 
     /// <summary>Wraps a piece of a snapshot.</summary>
     public Message(NodeId from, NodeId to, Term term, long number, in InstallSnapshot body)
@@ -160,7 +164,11 @@ public readonly record struct Message
 
     /// <summary>The body of an <see cref="MessageKind.AppendReply"/> message.</summary>
     public AppendReply AppendReply => Is(MessageKind.AppendReply)
-        ? new(_flag, _index, _entryTerm, _total, _isBlank) { Promise = TimeSpan.FromTicks(_extra) }
+        ? new(_flag, _index, _entryTerm, _total, _isBlank)
+        {
+            Promise = TimeSpan.FromTicks(_extra),
+            UnappliedKilobytes = _kilobytes,
+        }
         : default;
 
     /// <summary>The body of an <see cref="MessageKind.InstallSnapshot"/> message.</summary>

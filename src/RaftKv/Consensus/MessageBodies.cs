@@ -96,9 +96,16 @@ public readonly record struct AppendReply(
     /// <summary>How long after the request the sender elects nobody else; see <see cref="Lease"/>.</summary>
     internal TimeSpan Promise { get; init; }
 
+    /// <summary>
+    /// How much of its snapshot, or else of the committed entries, a learner has yet to apply. It is 0 for a voter, and
+    /// for a release before 0.11.0.
+    /// </summary>
+    internal int UnappliedKilobytes { get; init; }
+
     /// <inheritdoc/>
     public override string ToString() => Accepted
         ? $"has entries up to {Index}, round {Round}"
+            + (UnappliedKilobytes > 0 ? $", has yet to apply {UnappliedKilobytes} kB" : "")
         : $"refuses: the logs agree up to entry {Index} of term {ConflictTerm} at best, round {Round}"
             + (IsBlank ? ", knows no configuration" : "");
 }

@@ -79,6 +79,15 @@ public sealed class Progress
     /// <remarks>While a long message keeps the follower from responding, its progress counts as a response.</remarks>
     public long AnsweredAt => Contact.AnsweredAt;
 
+    /// <summary>A guess for <see cref="Match"/>. It only decides which entries the leader keeps.</summary>
+    internal LogIndex? AssumedMatch { get; set; }
+
+    /// <summary>How far the follower's log is known or assumed to match; <see langword="null"/>: unknown.</summary>
+    internal LogIndex? Position => Match > LogIndex.Zero || State == ReplicationState.Replicate ? Match : AssumedMatch;
+
+    /// <summary>The <see cref="AppendReply.UnappliedKilobytes"/> of the follower's last acknowledgement.</summary>
+    internal int UnappliedKilobytes { get; set; }
+
     internal FollowerContact Contact { get; }
 
     internal Inflights Inflights { get; }
@@ -109,6 +118,8 @@ public sealed class Progress
     internal void Restart(LogIndex lastIndex, long firstNumber, long now)
     {
         Match = LogIndex.Zero;
+        AssumedMatch = null;
+        UnappliedKilobytes = 0;
         Contact.Restart(now);
         Round = 0;
         Snapshots.Restart();
@@ -122,6 +133,7 @@ public sealed class Progress
     internal void ForgetLog(LogIndex lastIndex, long firstNumber, long now)
     {
         Match = LogIndex.Zero;
+        AssumedMatch = null;
         HasLostEntries = false;
         _firstNumberAfterLoss = firstNumber;
         _catchUp.Restart(lastIndex, now);
@@ -171,7 +183,11 @@ public sealed class Progress
         Match = LogIndex.Max(Match, index);
         Inflights.AcknowledgeThrough(Match);
         if (State == ReplicationState.Snapshot && Match >= SnapshotProgress.Snapshot.Index)
+        {
             Snapshots.Installed();
+            _catchUp.Interrupt();
+        }
+
         if (State == ReplicationState.Probe || (State == ReplicationState.Snapshot && Match >= baseIndex))
             Enter(ReplicationState.Replicate, Match.Next, firstNumber);
         else

@@ -198,6 +198,7 @@ public sealed partial class Raft
         _lease.Restart();
         foreach (var follower in _followers)
             follower.Restart(Log.LastIndex, _lastNumber + 1, _now);
+        ExpectPredecessor();
         BeginRound();
         _backlog.Restart(Log, LogIndex.Min(CommitIndex, DurableIndex));
         Append(EntryKind.NoOp, Log.LastIndex == _origin ? _opening : default);
@@ -211,6 +212,7 @@ public sealed partial class Raft
             LeaderChanges++;
         Role = Role.Follower;
         Leader = _lastLeader = leader;
+        _predecessor = leader;
         _lastContact = _lastMessageAt = _now;
         _electionTimer.EndHurry();
         _electionTimer.Restart(_now);

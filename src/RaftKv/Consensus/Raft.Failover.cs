@@ -33,6 +33,9 @@ public sealed partial class Raft
     /// <summary>Whether a request can count on a leader, now or after a failover or a hand-over.</summary>
     internal bool ExpectsLeader => HasLeaderAndData || AwaitsLeader;
 
+    /// <summary>Whether this server needs no other for an election.</summary>
+    internal bool IsOnlyVoter => Configuration is { IsJoint: false, Voters: [var only] } && only == Id;
+
     /// <summary>A server that has left the voters may never hear the successor.</summary>
     private bool AwaitsSuccessor =>
         Leader == NodeId.None && _handOver.Term == Term && _now < _handOver.Until && CanCampaign;
@@ -44,6 +47,9 @@ public sealed partial class Raft
     /// <param name="server">The server that refuses connections; none at the start of this one.</param>
     private void OnGone(NodeId server)
     {
+        // The only voter has no leader to wait for, and no rival.
+        if (server == NodeId.None && IsOnlyVoter)
+            _electionTimer.StandBy(Math.Max(_now, _earlierPromiseEnd));
         // Without these options, a single server could depose a leader that the others still hear.
         if (!_options.PreVote || !_options.CheckQuorum || Role != Role.Follower || !CanCampaign || server != Leader)
             return;

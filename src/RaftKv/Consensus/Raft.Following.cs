@@ -81,6 +81,9 @@ public sealed partial class Raft
         return new AppendReply(Accepted: false, index, Log.TermAt(index), append.Round, IsBlank);
     }
 
-    private void Reply(in Message request, long number, in AppendReply reply, long after) =>
-        Send(new Message(Id, request.From, Term, number, reply with { Promise = PromiseToLeader }), after);
+    private void Reply(in Message request, long number, in AppendReply reply, long after)
+    {
+        var body = reply with { Promise = PromiseToLeader, UnappliedKilobytes = UnappliedKilobytesOfLearner() };
+        Send(new Message(Id, request.From, Term, number, body), after);
+    }
 }

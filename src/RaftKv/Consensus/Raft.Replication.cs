@@ -194,6 +194,7 @@ public sealed partial class Raft
         if (reply.Accepted)
         {
             Accepted(follower, message.Number, reply.Index);
+            MeasureCatchUp(follower, reply);
             return;
         }
 
@@ -220,7 +221,6 @@ public sealed partial class Raft
         // The log was compacted beyond the snapshot that the follower has received. Send the newest one next.
         if (follower.State == ReplicationState.Snapshot && follower.SnapshotProgress.Snapshot.Index <= follower.Match)
             follower.SendSnapshot(Snapshot, _configurations.At(Snapshot.Index), _lastNumber + 1);
-        follower.MeasureCatchUp(Log.LastIndex, _now);
         AdvanceCommit();
     }
 

@@ -1,7 +1,8 @@
 namespace RaftKv.Consensus;
 
-// A follower that has got a snapshot needs all entries after it. The log in memory may have dropped them by then, so
-// the leader sends them from its disk. Server/Replicas/README.md says why the follower catches up this way.
+// A follower that has got a snapshot needs all entries after it, and one that restarts needs those that it has missed.
+// The log in memory may have dropped them by then, so the leader sends them from its disk. Server/Replicas/README.md
+// says why the follower catches up this way.
 public sealed partial class Raft
 {
     /// <summary>
@@ -12,11 +13,20 @@ public sealed partial class Raft
 
     private SpilledRange? _spilled;
 
+    /// <summary>The last leader that this server has followed since it led itself.</summary>
+    private NodeId _predecessor;
+
+    /// <summary>
+    /// The position from which entries are cheaper than a snapshot, for a follower that has all earlier ones. The
+    /// driver measures that before each compaction.
+    /// </summary>
+    internal LogIndex FirstWorthKeeping { get; set; } = new(long.MaxValue);
+
     /// <summary>The position after which this leader can send entries, from its memory or from its disk.</summary>
     private LogIndex SendableBase =>
         _spilled?.LastIndex >= Log.BaseIndex ? LogIndex.Min(_spilled.BaseIndex, Log.BaseIndex) : Log.BaseIndex;
 
-    /// <summary>The lowest position after which a follower that is catching up needs the entries.</summary>
+    /// <summary>The lowest position after which this leader keeps the entries for a follower.</summary>
     /// <param name="from">Followers before this position do not count, because they need another snapshot.</param>
     /// <returns><see langword="null"/> if there is no such follower.</returns>
     internal LogIndex? OldestAwaited(LogIndex from)
@@ -24,34 +34,67 @@ public sealed partial class Raft
         LogIndex? oldest = null;
         foreach (var follower in _followers)
         {
-            var position = follower.State == ReplicationState.Snapshot
-                ? follower.SnapshotProgress.Snapshot.Index
-                : follower.Match;
-            if (position >= from && IsCatchingUp(follower))
+            if (AwaitedPosition(follower) is { } position && position >= from)
                 oldest = LogIndex.Min(oldest ?? position, position);
         }
 
         return oldest;
     }
 
+    /// <summary>
+    /// Whether a follower is absent or far behind, but needs no snapshot from this leader. Another leader would not
+    /// know which entries to keep for it.
+    /// </summary>
+    internal bool ReliesOnThisLeader(Progress follower, bool isConnected) =>
+        TakesEntries(follower) && follower.State != ReplicationState.Snapshot
+        && follower.Position is { } position && position >= SendableBase
+        && (position < Log.BaseIndex || !isConnected || IsSilent(follower));
+
     /// <summary>Whether a follower will ask for more of its snapshot.</summary>
     internal bool IsReceivingSnapshot(NodeId id) =>
         Follower(id) is { State: ReplicationState.Snapshot } follower && IsCatchingUp(follower);
 
+    /// <summary>The position after which a follower needs the entries, if they are kept for it.</summary>
+    private LogIndex? AwaitedPosition(Progress follower)
+    {
+        if (follower.State == ReplicationState.Snapshot)
+            return IsCatchingUp(follower) ? follower.SnapshotProgress.Snapshot.Index : null;
+        if (!TakesEntries(follower))
+            return null;
+        // An absent follower has no deadline, because its start takes as long as its data needs.
+        return IsCatchingUp(follower) || follower.Position >= FirstWorthKeeping ? follower.Position : null;
+    }
+
+    private bool TakesEntries(Progress follower) =>
+        Role == Role.Leader && !follower.IsRemoved && !HasLostData(follower);
+
     private bool IsCatchingUp(Progress follower)
     {
-        if (Role != Role.Leader || follower.IsRemoved || HasLostData(follower) || IsLongSilent(follower))
+        if (!TakesEntries(follower) || IsLongSilent(follower))
             return false;
-        if (follower.State != ReplicationState.Snapshot)
-            return follower.Snapshots.HasInstalled || follower.Match < Log.BaseIndex;
-        return follower.SnapshotProgress.Offset > 0 || SilenceOf(follower) < _options.ElectionTimeout;
+        if (follower.State == ReplicationState.Snapshot)
+            return follower.SnapshotProgress.Offset > 0 || !IsSilent(follower);
+        return follower.Snapshots.HasInstalled || (follower.Position < Log.BaseIndex && !IsSilent(follower));
     }
+
+    private bool IsSilent(Progress follower) => SilenceOf(follower) >= _options.ElectionTimeout;
 
     private bool IsLongSilent(Progress follower) =>
         SilenceOf(follower) / SilentTimeoutsInCatchUp >= _options.ElectionTimeout;
 
-    /// <summary>Spilled entries only continue a log that is known to match, so no probe searches among them.</summary>
-    private bool NeedsSnapshot(Progress follower) => follower.Next <= Log.BaseIndex && follower.Match < SendableBase;
+    /// <summary>
+    /// A leader that hands over in order to restart never answers its successor. But it has had this whole log, except
+    /// for what its disk had not flushed. Other silent members may have been down for long, so they get no such credit.
+    /// </summary>
+    private void ExpectPredecessor()
+    {
+        Follower(_predecessor)?.AssumedMatch = Log.BaseIndex;
+        _predecessor = NodeId.None;
+    }
+
+    private bool NeedsSnapshot(Progress follower) => follower.State == ReplicationState.Probe
+        ? follower.Next <= SendableBase
+        : follower.Next <= Log.BaseIndex && follower.Match < SendableBase;
 
     private Term SendableTermAt(LogIndex index) => index < Log.BaseIndex ? _spilled!.TermAt(index) : Log.TermAt(index);
 

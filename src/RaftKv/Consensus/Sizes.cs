@@ -45,6 +45,9 @@ internal sealed record Sizes
     /// </summary>
     public int SpilledStates { get; init; } = 2;
 
+    /// <summary>A leader spills nothing for an absent follower while the state has at most so many bytes.</summary>
+    public int QuicklySentBytes { get; init; } = 16 << 20;
+
     /// <summary>The size of a block of a store's snapshot, unless one item is larger.</summary>
     public int SnapshotBlockBytes { get; init; } = 32 * 1024;
 

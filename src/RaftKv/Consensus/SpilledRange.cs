@@ -11,8 +11,8 @@ internal sealed record SpilledRange(LogIndex BaseIndex, IReadOnlyList<(LogIndex 
     /// <summary>The last entry.</summary>
     public LogIndex LastIndex => TermEnds[^1].Index;
 
-    /// <summary>An empty range that ends where a log begins.</summary>
-    public static SpilledRange Before(RaftLog log) => new(log.BaseIndex, [(log.BaseIndex, log.BaseTerm)]);
+    /// <summary>An empty range at a position of a log.</summary>
+    public static SpilledRange At(RaftLog log, LogIndex index) => new(index, [(index, log.TermAt(index))]);
 
     /// <summary>The term at a position from <see cref="BaseIndex"/> to <see cref="LastIndex"/>.</summary>
     public Term TermAt(LogIndex index) => TermEnds.First(end => end.Index >= index).Term;

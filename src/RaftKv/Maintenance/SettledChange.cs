@@ -12,11 +12,13 @@ internal static class SettledChange
     /// <returns>The members after the change.</returns>
     /// <exception cref="ClerkException">The change was not made, or not yet.</exception>
     public static async ValueTask<Configuration> MakeAsync(
-        Clerk clerk, MemberChange change, bool force, CancellationToken cancellationToken)
+        Clerk clerk, MemberChange change, bool force, CancellationToken cancellationToken, Action<string>? busy = null)
     {
         try
         {
-            return await clerk.ChangeMembersAsync([change], force, cancellationToken);
+            var request = new MembershipRequest([change], WhenSettled: false) { Force = force };
+            await clerk.Administration.AskMembersAsync(request, cancellationToken, busy);
+            return await clerk.GetSettledMembersAsync(cancellationToken);
         }
         catch (ClerkOutcomeUnknownException unknown) when (!cancellationToken.IsCancellationRequested)
         {
@@ -32,12 +34,11 @@ internal static class SettledChange
     /// <summary>Gives a new learner its vote, or removes it again if it cannot get one.</summary>
     /// <returns>The members; <see langword="null"/>: the node has no vote, and the operator was told why.</returns>
     public static async ValueTask<Configuration?> PromoteAsync(
-        Clerk clerk, NodeId node, TextWriter error, CancellationToken cancellationToken)
+        Clerk clerk, NodeId node, TextWriter error, CancellationToken cancellationToken, bool hasDeadline = false)
     {
         try
         {
-            return await MakeAsync(
-                clerk, new MemberChange(MemberChangeKind.Promote, node), force: false, cancellationToken);
+            return await new Promotion(clerk, node, error) { HasDeadline = hasDeadline }.RunAsync(cancellationToken);
         }
         catch (KvRejectedException refusal)
         {

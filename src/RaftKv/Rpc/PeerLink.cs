@@ -99,14 +99,21 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         {
             if (!_dialer.IsUsable)
                 return Count(isSent: false, 0);
+            // Without its backlog, this reply could get a learner its vote. The next heartbeat asks again.
+            if (!_dialer.IsReady && message is { Kind: MessageKind.AppendReply, AppendReply.UnappliedKilobytes: > 0 })
+            {
+                _dialer.DialNow();
+                return Count(isSent: false, 0);
+            }
+
             // Older servers refuse newer fields, and a connection that is not ready may lead to one.
             var version = _dialer.IsReady ? Version : 0;
             var frame = message.Kind switch
             {
                 MessageKind.AppendEntries when version < ProtocolVersions.WithFastFailover =>
                     MessageCodec.Write(_frames, WithoutDeclaration(message), group, stamp),
-                MessageKind.AppendReply when version < ProtocolVersions.WithPromises =>
-                    MessageCodec.Write(_frames, WithoutPromise(message), group, stamp),
+                MessageKind.AppendReply when version < ProtocolVersions.WithApplyBacklog =>
+                    MessageCodec.Write(_frames, ReplyOfVersion(message, version), group, stamp),
                 _ => MessageCodec.Write(_frames, message, group, stamp),
             };
             return Count(_dialer.Send(frame), frame.Length);
@@ -169,8 +176,13 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         _redial?.Dispose();
     }
 
-    private static Message WithoutPromise(in Message message) => new(
-        message.From, message.To, message.Term, message.Number, message.AppendReply with { Promise = TimeSpan.Zero });
+    private static Message ReplyOfVersion(in Message message, int version)
+    {
+        var reply = message.AppendReply with { UnappliedKilobytes = 0 };
+        if (version < ProtocolVersions.WithPromises)
+            reply = reply with { Promise = TimeSpan.Zero };
+        return new(message.From, message.To, message.Term, message.Number, reply);
+    }
 
     private static Message WithoutDeclaration(in Message message) => new(
         message.From, message.To, message.Term, message.Number, message.AppendEntries with { TakesNoLease = false });

@@ -51,8 +51,11 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose voters state their promises for a lease. The log does not record it.</summary>
     public const int WithPromises = 9;
 
+    /// <summary>The first version whose learners say what they have yet to apply. The log does not record it.</summary>
+    public const int WithApplyBacklog = 10;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithPromises);
+    public static ProtocolVersions Supported { get; } = new(1, WithApplyBacklog);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)

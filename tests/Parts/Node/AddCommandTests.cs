@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Rigs;
+using RaftKv.Rpc;
 using Xunit;
 using static RaftKv.Rigs.ClerkWorld;
 
@@ -37,18 +38,73 @@ public sealed class AddCommandTests : IDisposable
         Assert.StartsWith("node 4 receives the log, but has no vote yet.", _error.ToString(), StringComparison.Ordinal);
     }
 
-    /// <summary>The leader's answer to every promotion. It accepts all other changes.</summary>
-    private Configuration? Promote(string reason, KvStatus status)
+    [Fact]
+    public void The_command_shows_progress_and_outlasts_its_timeout_while_the_node_advances()
+    {
+        var members = Promote(() => _world.NowMs < 100_000 ? Loading() : null, withinMs: 102_000);
+
+        Assert.True(members?.IsVoter(new NodeId(4)));
+        var lines = _error.ToString().Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        Assert.InRange(lines.Length, 25, 50);
+        Assert.All(lines, line => Assert.StartsWith("it has yet to load", line, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_command_gives_up_when_the_node_stops_advancing()
+    {
+        Assert.Null(Promote(() => _world.NowMs < 40_000 ? Loading() : Loading(kilobytes: 1), withinMs: 100_000));
+
+        Assert.InRange(_world.NowMs, 70_000, 100_000);
+        Assert.Equal(2, _members.Count);
+    }
+
+    [Fact]
+    public void The_command_keeps_to_a_deadline_of_its_user()
+    {
+        Assert.Null(Promote(() => Loading(), withinMs: 31_000, hasDeadline: true));
+
+        Assert.Equal(2, _members.Count);
+    }
+
+    [Theory]
+    [InlineData(20_000, true)]
+    [InlineData(100_000, false)]
+    public void A_node_that_has_advanced_is_not_removed_for_a_silence(int silentUntilMs, bool getsVote)
+    {
+        var refusal = new KvRefusal(KvReason.LearnerSilent, 4, 4000);
+        var silent = RpcResult.Replied(new KvReply(new KvResult(KvStatus.Rejected) { Refusal = refusal }));
+
+        var members = Promote(
+            () => _world.NowMs < 10_000 ? Loading() : _world.NowMs < silentUntilMs ? silent : null, withinMs: 42_000);
+
+        Assert.Equal(getsVote, members is not null);
+        Assert.Equal(2, _members.Count);
+    }
+
+    private RpcResult Loading(long? kilobytes = null) =>
+        Reply(KvStatus.Busy, detail: $"it has yet to load {kilobytes ?? 1_000_000 - _world.NowMs} kB");
+
+    private Configuration? Promote(string reason, KvStatus status) =>
+        Promote(() => Reply(status, detail: reason), withinMs: 31_000);
+
+    /// <summary>Lets the leader refuse each promotion while there is a refusal. It accepts all other changes.</summary>
+    private Configuration? Promote(Func<RpcResult?> refuse, int withinMs, bool hasDeadline = false)
     {
         _world.AnswerAdministrator = _ =>
         {
             var changes = ((MembershipRequest)_world.Administered[^1].Request).Changes;
             if (changes is [{ Kind: MemberChangeKind.Promote }])
-                return Reply(status, detail: reason);
+            {
+                if (refuse() is { } refusal)
+                    return refusal;
+                _members = [.. _members.Select(member => member with { Role = MemberRole.Voter })];
+            }
+
             if (changes is [{ Kind: MemberChangeKind.Remove, Id: var id }])
                 _members = [.. _members.Where(member => member.Id != id)];
             return Value(ConfigurationCodec.Encode(new Configuration(_members)));
         };
-        return _world.Within(31_000, SettledChange.PromoteAsync(_world.Clerk(), new NodeId(4), _error, default));
+        return _world.Within(
+            withinMs, SettledChange.PromoteAsync(_world.Clerk(), new NodeId(4), _error, default, hasDeadline));
     }
 }

@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Calls;
@@ -62,6 +63,34 @@ public sealed class MemberLifeTests
 
         await Fails.WithAsync<MissingStorageException>(
             "it has run", () => lab.StartMemberAsync(3, lab.PlanOf(3), _timeout, hasLostDisk: true));
+    });
+
+    [Fact]
+    public void The_status_advises_to_wait_for_a_member_that_reads_its_data() => Run(3, async (rig, lab, nodes) =>
+    {
+        foreach (var node in nodes)
+            await node.StopAsync();
+        rig.Host.DiskFaults.MeanLatency = _timeout;
+        var options = new ClerkOptions
+        {
+            ClusterId = nodes[0].Options.ClusterId,
+            Endpoints = [lab.AddressOf(1)],
+        };
+        var start = StartAsync(lab, 1);
+        var advice = new List<string>();
+
+        while (!start.IsCompleted)
+        {
+            await using var clerk = new Clerk(rig.Platform, options);
+            var status = new StoreStatus();
+            await status.AskAsync(clerk, default);
+            if (status.First.Known.Any(server => server.IsStarting))
+                advice.Add(status.AdviceWithoutMajority);
+            await rig.SleepAsync(Rig.Moment);
+        }
+
+        Assert.NotEmpty(advice);
+        Assert.All(advice, each => Assert.DoesNotContain("recover", each, StringComparison.Ordinal));
     });
 
     [Theory]

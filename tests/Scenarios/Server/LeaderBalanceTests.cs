@@ -17,6 +17,7 @@ public sealed class LeaderBalanceTests
 
     private readonly SimWorld _world = new(seed: 1);
     private readonly Replica<bool>?[,] _replicas = new Replica<bool>?[3, Groups];
+    private long _stateBytes;
 
     [Theory]
     [InlineData(true)]
@@ -36,6 +37,36 @@ public sealed class LeaderBalanceTests
             Assert.Equal([3, 3, 4], Leaders().Order());
         else
             Assert.Equal(0, Leaders()[2]);
+    }
+
+    [Theory]
+    [InlineData(0, true)]
+    [InlineData(1L << 30, false)]
+    public void The_leaders_of_large_groups_stay_while_a_node_is_away(long stateBytes, bool move)
+    {
+        _stateBytes = stateBytes;
+        foreach (var member in _members.Members)
+            _world.AddNode(member.Address, platform => _ = StartAsync(member, platform, spreads: true)).Start();
+        _world.RunFor(TimeSpan.FromSeconds(10));
+        for (var group = 0; group < Groups; group++)
+        {
+            for (var node = 1; node < 3; node++)
+            {
+                var replica = _replicas[node, group]!;
+                _world.Nodes[node].Post(() => _ = replica.TransferAsync(new NodeId(1)));
+            }
+        }
+
+        Assert.True(_world.RunUntil(() => Leaders()[0] == Groups, TimeSpan.FromSeconds(1)));
+        _world.RunFor(TimeSpan.FromMilliseconds(200));
+
+        _world.Nodes[2].Crash(isPowerLoss: false);
+        _world.RunFor(TimeSpan.FromSeconds(20));
+
+        Assert.Equal(move ? Groups / 2 : Groups, Leaders()[0]);
+        _world.Nodes[2].Start();
+        _world.RunFor(TimeSpan.FromSeconds(60));
+        Assert.Equal([3, 3, 4], Leaders().Order());
     }
 
     /// <summary>Seed 30111754: every hand-over cost the group an election.</summary>
@@ -94,12 +125,14 @@ public sealed class LeaderBalanceTests
         {
             _replicas[member.Id.Value - 1, group] = null;
             _replicas[member.Id.Value - 1, group] =
-                await node.StartGroupAsync(new GroupId(group), options, new Nothing());
+                await node.StartGroupAsync(new GroupId(group), options, new Nothing { StateBytes = _stateBytes });
         }
     }
 
     private sealed class Nothing : IStateMachine<bool>
     {
+        public long StateBytes { get; init; }
+
         public bool Apply(LogIndex index, ReadOnlyMemory<byte> command) => true;
 
         public bool Query(ReadOnlyMemory<byte> query) => true;

@@ -48,7 +48,7 @@ public sealed class LogSpillTests
     });
 
     [Fact]
-    public void The_spill_outlasts_a_pause_of_its_follower_but_not_its_end() => Run(async lab =>
+    public void The_spill_of_a_follower_that_has_ended_stays_until_a_snapshot_is_cheaper() => Run(async lab =>
     {
         using var hold = await lab.BeginRestoreAsync();
         await lab.WriteAsync(Keys);
@@ -58,7 +58,7 @@ public sealed class LogSpillTests
         await lab.Rig.SleepAsync(10 * _timeout);
         Assert.NotEmpty(await lab.ListSpillAsync());
         await lab.Rig.SleepAsync(25 * _timeout);
-        await lab.WriteAsync(Keys);
+        await lab.WriteAsync(2 * Keys);
         Assert.Empty(await lab.ListSpillAsync());
     });
 

@@ -50,6 +50,16 @@ internal static class MemberCommand
                 + "cluster stops until enough members run again.");
         // This finds the leader. A change that is lost on its way to the leader would have an unknown outcome.
         var (_, leader) = await clerk.GetMembersAsync(cancellationToken);
+        if (change.Kind == MemberChangeKind.Promote)
+        {
+            var promotion = new Promotion(clerk, change.Id, parsed.InvocationConfiguration.Error)
+            {
+                HasDeadline = options.HasOwnTimeout(parsed),
+                Force = force,
+            };
+            return new ClusterMembers(await promotion.RunAsync(cancellationToken), leader);
+        }
+
         return new ClusterMembers(await SettledChange.MakeAsync(clerk, change, force, cancellationToken), leader);
     }
 

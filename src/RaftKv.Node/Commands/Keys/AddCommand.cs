@@ -29,7 +29,9 @@ internal static class AddCommand
             if (!parsed.GetValue(learner) && members.Configuration.Find(node) is not { Role: MemberRole.Voter })
             {
                 var error = parsed.InvocationConfiguration.Error;
-                if (await SettledChange.PromoteAsync(clerk, node, error, cancellationToken) is not { } promoted)
+                var hasDeadline = options.HasOwnTimeout(parsed);
+                var promoted = await SettledChange.PromoteAsync(clerk, node, error, cancellationToken, hasDeadline);
+                if (promoted is null)
                     return ExitCode.Failed;
                 members = members with { Configuration = promoted };
             }

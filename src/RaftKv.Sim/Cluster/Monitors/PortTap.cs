@@ -67,6 +67,8 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
         var needed = message.Kind switch
         {
             MessageKind.AppendEntries when message.AppendEntries.TakesNoLease => ProtocolVersions.WithFastFailover,
+            MessageKind.AppendReply when message.AppendReply.UnappliedKilobytes != 0 =>
+                ProtocolVersions.WithApplyBacklog,
             MessageKind.AppendReply when message.AppendReply.Promise != TimeSpan.Zero => ProtocolVersions.WithPromises,
             _ => 0,
         };

@@ -92,7 +92,7 @@ internal sealed class LeaderBalance : IDisposable
         var possible =
             from entry in _groups.OrderBy(entry => entry.Key)
             let raft = entry.Value.Raft
-            where raft.Role == Role.Leader && !entry.Value.IsStopped
+            where raft.Role == Role.Leader && !entry.Value.IsStopped && !entry.Value.KeepsEntriesForFollower
             from follower in raft.Followers
             where CanTakeOverAtOnce(follower, raft)
             select new HandOver(entry.Key, entry.Value, follower.Id, _nodeOf(follower.Id));

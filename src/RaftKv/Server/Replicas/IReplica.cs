@@ -41,6 +41,9 @@ internal interface IReplica : IDisposable
     /// <inheritdoc cref="ReplicaSnapshots{TResult}.UnsavedBytes"/>
     long UnsavedSnapshotBytes { get; }
 
+    /// <summary>Whether a change of the leader would cost a follower that restarts a large snapshot.</summary>
+    bool KeepsEntriesForFollower { get; }
+
     /// <inheritdoc cref="CommitStall.Describe"/>
     string? DescribeStall(GroupId group);
 

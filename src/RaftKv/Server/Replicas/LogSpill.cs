@@ -45,6 +45,7 @@ internal sealed class LogSpill(
         try
         {
             await _deleting;
+            raft.FirstWorthKeeping = MissedEntries.FirstWorthKeeping(raft.Log, through, store, stateBytes, options);
             await DropExcessAsync(mostBytes, through);
             if (mostBytes > 0 && raft.OldestAwaited(FirstAllowed(through)) < through)
                 await WriteAsync(through, mostBytes / Files, reservedBytes);
@@ -143,7 +144,7 @@ internal sealed class LogSpill(
         if (!await newRoom().IsAmpleAsync(reservedBytes + bytesOfOthers + (2 * CompactionPolicy.MemoryOf(log))))
             throw new DiskFullException(NoRoom);
         var recordBytes = Math.Max(Math.Min(options.Raft.MaxAppendBytes, WindowBytes), Sizes.SnapshotBlockBytes);
-        var range = _range ?? SpilledRange.Before(log);
+        var range = _range ?? SpilledRange.At(log, raft.OldestAwaited(log.BaseIndex) ?? log.BaseIndex);
         // A new leader's snapshot may replace the log meanwhile.
         while (range.LastIndex < through && range.LastIndex >= log.BaseIndex)
         {

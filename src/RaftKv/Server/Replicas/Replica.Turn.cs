@@ -18,6 +18,9 @@ public sealed partial class Replica<TResult>
 
     long IReplica.UnsavedSnapshotBytes => Snapshots.UnsavedBytes;
 
+    bool IReplica.KeepsEntriesForFollower => !MissedEntries.IsSnapshotCheap(_machine.StateBytes, _options)
+        && _raft.Followers.Any(each => _raft.ReliesOnThisLeader(each, _peers.WhyUnreachable(each.Id) is null));
+
     IReplicaOwner IReplicaLoop.Owner => Owner;
 
     BackgroundWork IReplicaLoop.Background => Background;
@@ -63,6 +66,7 @@ public sealed partial class Replica<TResult>
             _monitor.Begin();
             // Another replica may have stopped in the middle of its turn.
             _effects.Clear();
+            _raft.UnappliedBytes = State.IsRestoring ? _installer.UnreadBytes : Applier.UnappliedBytes;
             TakeInputs(now);
             Outbox.ReleaseHeldMessages();
             if (_commitNotice.Deadline <= now)

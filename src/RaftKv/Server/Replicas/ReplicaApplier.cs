@@ -23,6 +23,11 @@ internal sealed class ReplicaApplier<TResult>(
     public IReadOnlyList<StateHash> Hashes => machine.StateHash == 0 || !replica.State.IsConsistent
         ? [] : [.. _hashes.Latest, new StateHash(Applied, machine.StateHash)];
 
+    /// <summary>The approximate memory of the committed entries that wait. Do not ask during a restore.</summary>
+    public long UnappliedBytes => Applied < raft.CommitIndex
+        ? CompactionPolicy.MemoryOf(raft.Log) / (raft.LastIndex - raft.Log.BaseIndex) * (raft.CommitIndex - Applied)
+        : 0;
+
     private TurnShare? Share => replica.Owner.ApplyShare;
 
     /// <summary>Applies committed entries until none is left, or the rest must wait for a later turn.</summary>

@@ -21,8 +21,12 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     /// <summary>The configuration in force at the snapshot.</summary>
     public Configuration Configuration => _configuration ?? throw Malformed("ends before its configuration");
 
+    /// <summary>The bytes of the snapshot so far.</summary>
+    public long BytesRead { get; private set; }
+
     public void Read(ReadOnlySpan<byte> bytes)
     {
+        BytesRead += bytes.Length;
         while (_configuration is null)
         {
             var taken = Math.Min(bytes.Length, _head.Length - _read);

@@ -12,11 +12,18 @@ internal sealed class SnapshotInstaller<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister,
     ReplicaSnapshots<TResult> snapshots)
 {
+    private ReplicaRestore? _restore;
+    private long _snapshotBytes;
+
+    /// <summary>The bytes that the current restore has yet to read. It is at least 1 until the restore ends.</summary>
+    public long UnreadBytes => Math.Max(1, _snapshotBytes - (_restore?.BytesRead ?? 0));
+
     /// <summary>Begins to restore a snapshot that the core has accepted.</summary>
     public void Start(SnapshotId snapshot) => replica.Background.Run(_ => RestoreAsync(snapshot));
 
     private async Task RestoreAsync(SnapshotId snapshot)
     {
+        _snapshotBytes = snapshots.NewestBytes;
         replica.State.Enter(StateStage.Restoring);
         Moments.Reach(Moment.SnapshotRestores);
         if (replica.Owner.HoldsOneState)
@@ -26,12 +33,14 @@ internal sealed class SnapshotInstaller<TResult>(
             return;
 
         var restore = new ReplicaRestore(machine.BeginRestore(), () => replica.State.Enter(StateStage.Loaded));
+        _restore = restore;
         await persister.RestoreSnapshotAsync(snapshot, restore);
         await snapshots.Delay();
         if (replica.IsStopped)
             return;
 
         CheckConfiguration(snapshot, restore.Configuration);
+        _restore = null;
         replica.State.Enter(StateStage.Consistent);
         snapshots.NoteInstalled(snapshot);
         replica.Restored(snapshot);

@@ -95,6 +95,23 @@ public sealed class DefectTests
             options with { Replica = options.Replica with { Raft = options.Replica.Raft with { Sizes = sizes } } };
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_member_of_a_large_store_must_restart_without_a_snapshot(bool spills)
+    {
+        var settings = Calm() with { ChecksRollingRestart = true };
+        var sizes = spills ? settings.Sizes : settings.Sizes with { SpilledStates = 0 };
+        var scenario = new ClusterScenario(watch: (_, cluster) => cluster.Configure(WithSizes));
+
+        var result = new Schedule(scenario, 1, settings).Run();
+
+        Assert.Equal(spills ? null : RollingRestartCheck.Property, result.Property);
+
+        KvServerOptions WithSizes(KvServerOptions options) =>
+            options with { Replica = options.Replica with { Raft = options.Replica.Raft with { Sizes = sizes } } };
+    }
+
     [Fact]
     public void A_stuck_cluster_says_what_its_servers_refuse()
     {

@@ -44,8 +44,16 @@ internal sealed class BlankServer : IRpcService, IDisposable
     /// <summary>Whether the node knows that the cluster exists. Then nobody may found it again.</summary>
     public bool HasSeenCluster { get; set; }
 
-    private ServerStatus Status =>
-        ServerStatus.Blank(_id) with { IsStarting = HasSeenCluster || BoundCallers.Any(), Release = Release.Version };
+    /// <summary>The disk from which the node reads its data; <see langword="null"/> if it has none.</summary>
+    public MeteredDisk? Reading { get; init; }
+
+    private ServerStatus Status => ServerStatus.Blank(_id) with
+    {
+        IsStarting = HasSeenCluster || BoundCallers.Any(),
+        StartBytesRead = Reading?.BytesRead ?? 0,
+        StartBytes = Reading?.BytesToRead ?? 0,
+        Release = Release.Version,
+    };
 
     /// <inheritdoc/>
     public void OnRequest(in Frame request, RpcReply reply) => reply.Send(

@@ -1,0 +1,86 @@
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Faults;
+
+/// <summary>
+/// Restarts a follower and the leader of a large store in order, while a client writes. Each misses more than the log
+/// keeps in memory, but far less than the store. So it must catch up without a snapshot, however long it was away.
+/// </summary>
+internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, LargeStore store)
+{
+    public const string Property = "a member that restarts gets only what it has missed";
+
+    private const int MissedWrites = LargeStore.Values / 3;
+
+    /// <summary>Longer than a leader waits for a silent reader of its snapshot.</summary>
+    private const int TimeoutsOfSlowStart = 32;
+
+    private bool _hasUnplannedLeader;
+
+    public void Run()
+    {
+        store.RestartWithSmallLog();
+        store.StartWriter(store.Members);
+        store.Write(LargeStore.Values);
+        store.Group.Checks.Elected += _ => _hasUnplannedLeader |= store.Leader?.Replica.Raft.IsTransfer != true;
+        var leaderIsFirst = world.Choose.Choose("leader first", 2) == 1;
+        RestartOne(isLeader: leaderIsFirst);
+        RestartOne(isLeader: !leaderIsFirst);
+        store.RequireNoSpill();
+    }
+
+    private void RestartOne(bool isLeader)
+    {
+        world.Await("the end of the last step", () => cluster.IsSettled() && store.Members.Any(store.CanSpare));
+        var machine = isLeader
+            ? cluster.MachineOf(store.Leader!)
+            : Swarm.Pick(world.Choose, "follower", [.. store.Members.Where(store.CanSpare)]);
+        if (!Overtaking.IsPossible(store.ServerOn(machine)!.Replica.Raft))
+            return;
+        _hasUnplannedLeader = false;
+        Stop(machine);
+        store.Write(MissedWrites / 2);
+        if (world.Choose.Choose("slow start", 4) == 1)
+            world.Sleep(store.ElectionTimeout * TimeoutsOfSlowStart);
+        store.Write(MissedWrites / 2);
+        RequireCatchUp(machine);
+    }
+
+    private void Stop(Machine machine)
+    {
+        Task? stopping = null;
+        machine.Host.Post(() =>
+        {
+            machine.Services?.Dispose();
+            stopping = machine.Node!.StopAsync();
+        });
+        world.Await($"the stop of {machine.Address}", () => stopping is { IsCompleted: true });
+        machine.Host.Crash(isPowerLoss: false);
+    }
+
+    private void RequireCatchUp(Machine machine)
+    {
+        machine.Host.Start();
+        world.Await($"the start of {machine.Address}", () => store.ServerOn(machine) is not null);
+        var replica = store.ServerOn(machine)!.Replica;
+        var isBehindLog = replica.Raft.LastIndex < store.Leader?.Replica.Raft.Log.BaseIndex;
+        var hasRestored = false;
+        replica.SnapshotInstalled += () => hasRestored = true;
+        for (var goal = store.Group.Checks.LastCommitted; replica.Applied < goal; world.Sleep(store.Pause))
+        {
+            if (store.Writes > LargeStore.MostWrites)
+                world.Fail(Property, $"{replica.Raft.Id} does not catch up; {cluster.DescribeFollowers()}");
+            store.Write();
+        }
+
+        // A spill gives way on a small disk.
+        var mayRestore = _hasUnplannedLeader || store.Members.Any(member => member.Size.IsLimited);
+        if (hasRestored && !mayRestore)
+            world.Fail(Property, $"{replica.Raft.Id} has needed a snapshot after it had missed {MissedWrites} writes");
+        if (isBehindLog && !hasRestored)
+            cluster.Situations.Reach(Situation.RestartWithoutSnapshot);
+    }
+}

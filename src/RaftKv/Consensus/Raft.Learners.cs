@@ -1,0 +1,50 @@
+namespace RaftKv.Consensus;
+
+// A learner gets its vote only when it can work. Storing entries is not enough: while it restores a snapshot, its log
+// fills, and then it stores no more. So its acknowledgements say how much it has yet to apply.
+public sealed partial class Raft
+{
+    private const int Kilobyte = 1000;
+
+    /// <summary>
+    /// The bytes of the snapshot, or else of the committed entries, that the state machine has yet to apply. The driver
+    /// measures that before each batch.
+    /// </summary>
+    internal long UnappliedBytes { get; set; }
+
+    private int UnappliedKilobytesOfLearner()
+    {
+        // The driver has not seen a snapshot that this batch has installed.
+        var bytes = _effects.Restore is null ? UnappliedBytes : Math.Max(1, UnappliedBytes);
+        if (bytes == 0 || Configuration.IsVoter(Id))
+            return 0;
+        return (int)Math.Min(int.MaxValue, (bytes + Kilobyte - 1) / Kilobyte);
+    }
+
+    /// <summary>A round of the catch-up ends only when the follower has applied what it knew to be committed.</summary>
+    private void MeasureCatchUp(Progress follower, in AppendReply reply)
+    {
+        // A later acknowledgement has overtaken this one, or the leader has ignored it.
+        if (reply.Index != follower.Match)
+            return;
+        follower.UnappliedKilobytes = reply.UnappliedKilobytes;
+        if (reply.UnappliedKilobytes == 0)
+            follower.MeasureCatchUp(Log.LastIndex, _now);
+    }
+
+    /// <summary>
+    /// Says how far a learner is. The text has no figure of this leader's log, because a client that waits for the
+    /// promotion takes each new text for progress.
+    /// </summary>
+    private string DescribeCatchUp(Progress learner)
+    {
+        var behind = $"{learner.Id.Name} has not caught up with the log yet";
+        if (learner is { State: ReplicationState.Snapshot, SnapshotProgress: { TotalBytes: > 0 } sent })
+            return $"{behind}: it has received {sent.Offset / Kilobyte} of {sent.TotalBytes / Kilobyte} kB";
+        if (learner.UnappliedKilobytes > 0)
+            return $"{behind}: it has yet to load {learner.UnappliedKilobytes} kB";
+        return learner.Match > LogIndex.Zero && learner.Match < CommitIndex
+            ? $"{behind}: it has the entries up to {learner.Match}"
+            : behind;
+    }
+}
