@@ -113,7 +113,8 @@ internal sealed class LargeStore(SimWorld world, SimCluster cluster, SeedConfigu
             .Select(member => $"{member.Address} has spilled entries").FirstOrDefault());
 
     private static bool TakesValues(KvServer server) =>
-        server.StateMachine.StateBytes < Values * ValueBytes && server.StateMachine.Alarms.Raised.Count == 0;
+        server.StateMachine.StateBytes < Values * ValueBytes && server.StateMachine.Alarms.Raised.Count == 0
+        && server.Memory.FreeBytes > QuotaBytes;
 
     private static KvServerOptions WithSmallLog(KvServerOptions options)
     {
