@@ -175,10 +175,21 @@ internal sealed partial class FullStoreBench(LimitedMembers members, GrpcClient 
 
     private async Task<string> ReturnAsync()
     {
+        await ChangeLeaderAsync();
         members.Start(Returning);
         var listed = await ListAsync(Returning, _second);
         Require(HasLogged(Returning, "has restored snapshot"), "The member has caught up without a snapshot.");
         return listed;
+    }
+
+    /// <summary>The leader may have kept all missed entries. The next one must send a snapshot.</summary>
+    private async Task ChangeLeaderAsync()
+    {
+        var statuses = await Task.WhenAll(members.Running.Select(members.EndpointOf).Select(EtcdServers.StatusAsync));
+        var follower = Array.FindIndex(statuses, status => status.Leader != status.Header.MemberId);
+        using var leader = new GrpcClient(members.EndpointOf(1 - follower));
+        var move = new MoveLeaderRequest { TargetID = statuses[follower].Header.MemberId };
+        await leader.CallAsync("/etcdserverpb.Maintenance/MoveLeader", move, MoveLeaderResponse.Parser);
     }
 
     private Task<string> RestartAsync()

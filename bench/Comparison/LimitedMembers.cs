@@ -71,7 +71,7 @@ internal sealed class LimitedMembers(string program, long limitBytes, bool isEtc
         Start(Newcomer);
         await ChildProcess.RunAsync(
             program, "client", "member", "add", $"{Newcomer + 1}", Members[Newcomer].PeerAddress,
-            "--endpoints", Members[0].PeerAddress, "--timeout", "300");
+            "--endpoints", Members[0].PeerAddress);
     }
 
     public void Dispose() => Processes.Dispose();

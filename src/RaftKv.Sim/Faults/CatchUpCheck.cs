@@ -35,6 +35,9 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, LargeStor
         var awaitsVote = world.Choose.Choose("learner", 2) == 1 && !cluster.KeepsOlderRelease(follower.Id);
         store.StartWriter(store.Members.Where(member => member != follower));
         cluster.SetLinks(follower.Host, isUp: false);
+        // This leader would keep all entries for the follower. The next one has never heard it.
+        if (store.Leader is { } leader)
+            LargeStore.Restart(cluster.MachineOf(leader));
         store.Write(LargeStore.Values);
         if (awaitsVote)
         {

@@ -1,6 +1,8 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
@@ -11,7 +13,8 @@ namespace RaftKv.Sim.Faults;
 /// Turns a group of a cluster at rest into a store that is far larger than the memory of its log, with a client that
 /// overwrites its values. With shards, it is the first of them.
 /// </summary>
-internal sealed class LargeStore(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
+internal sealed class LargeStore(
+    SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload workload)
 {
     public const int ValueBytes = 2 * 1024;
     public const int Values = 24;
@@ -56,6 +59,12 @@ internal sealed class LargeStore(SimWorld world, SimCluster cluster, SeedConfigu
     /// <summary>The number of writes so far.</summary>
     public int Writes { get; private set; }
 
+    public static void Restart(Machine machine)
+    {
+        machine.Host.Crash(isPowerLoss: false);
+        machine.Host.Start();
+    }
+
     /// <summary>The running server of the group on a machine.</summary>
     public KvServer? ServerOn(Machine machine) =>
         KnownCluster.ServersOf(machine).FirstOrDefault(server => server.Group == Group.Id);
@@ -67,12 +76,9 @@ internal sealed class LargeStore(SimWorld world, SimCluster cluster, SeedConfigu
     public void RestartWithSmallLog()
     {
         cluster.Configure(WithSmallLog);
+        (workload as ClerkWorkload)?.ChangeLimits(WithRoomForValues);
         foreach (var member in Members)
-        {
-            member.Host.Crash(isPowerLoss: false);
-            member.Host.Start();
-        }
-
+            Restart(member);
         world.Await("a restart with a small log", () => cluster.IsSettled() && Members.Any(CanSpare));
     }
 
@@ -116,27 +122,23 @@ internal sealed class LargeStore(SimWorld world, SimCluster cluster, SeedConfigu
         server.StateMachine.StateBytes < Values * ValueBytes && server.StateMachine.Alarms.Raised.Count == 0
         && server.Memory.FreeBytes > QuotaBytes;
 
-    private static KvServerOptions WithSmallLog(KvServerOptions options)
+    private static KvServerOptions WithSmallLog(KvServerOptions options) => options with
     {
-        var limits = options.KeyValue.Limits;
-        return options with
+        Replica = options.Replica with
         {
-            Replica = options.Replica with
-            {
-                Raft = options.Replica.Raft with { SnapshotBytesPerSecond = 0, PreVote = true },
-                MaxLogBytes = LogBytes,
-                TrailingBytes = LogBytes / 8,
-            },
-            Storage = options.Storage with { SegmentBytes = 4 * LogBytes, SnapshotChunkBytes = LogBytes },
-            KeyValue = options.KeyValue with
-            {
-                Limits = limits with
-                {
-                    MaxKeyBytes = Math.Max(limits.MaxKeyBytes, 8),
-                    MaxValueBytes = Math.Max(limits.MaxValueBytes, ValueBytes),
-                    MaxStoreBytes = limits.MaxStoreBytes + QuotaBytes,
-                },
-            },
-        };
-    }
+            Raft = options.Replica.Raft with { SnapshotBytesPerSecond = 0, PreVote = true },
+            MaxLogBytes = LogBytes,
+            TrailingBytes = LogBytes / 8,
+        },
+        Storage = options.Storage with { SegmentBytes = 4 * LogBytes, SnapshotChunkBytes = LogBytes },
+        KeyValue = options.KeyValue with { Limits = WithRoomForValues(options.KeyValue.Limits) },
+    };
+
+    /// <summary>Gives every store a quota, as on a real node.</summary>
+    private static KvLimits WithRoomForValues(KvLimits limits) => limits with
+    {
+        MaxKeyBytes = Math.Max(limits.MaxKeyBytes, 8),
+        MaxValueBytes = Math.Max(limits.MaxValueBytes, ValueBytes),
+        MaxStoreBytes = limits.MaxStoreBytes + QuotaBytes,
+    };
 }

@@ -109,7 +109,8 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         if (hosted is { StartsAuto: true })
             raft = raft with { PreVoters = AllServers };
         var ending = TestsServers ? choose.Choose("last drills", 4) : 0;
-        var restarts = ending == 3 && choose.Choose("rolling restart", 2) == 1;
+        // These checks are long, so only half of the seeds have one. Few seeds have shards, so all of those do.
+        var ofLargeStore = ending == 3 ? choose.Choose("large store", Shards > 0 ? 2 : 4) : -1;
         return new SeedConfiguration
         {
             Kind = Kind,
@@ -139,8 +140,8 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             TracesRequests = TestsServers && choose.Choose("request traces", HostsClass ? 3 : 10) == 1,
             Inspects = ending == 1,
             ChecksShrinking = ending == 2,
-            ChecksCatchUp = ending == 3 && !restarts,
-            ChecksRollingRestart = restarts,
+            ChecksCatchUp = ofLargeStore == 0,
+            ChecksRollingRestart = ofLargeStore == 1,
             ChecksStoreAlone = TestsServers && Often(choose, "store alone"),
             HeldFileEvery = TestsServers ? ElectionTimeout * choose.One(Faults.HeldFileEvery) : default,
         };

@@ -38,7 +38,7 @@ internal static class SmallSizes
             BulkRequestBytes = Pick(old.BulkRequestBytes, 1, 200),
             LeastLinkWindowBytes = Pick(old.LeastLinkWindowBytes, 1),
             SpilledStates = Pick(old.SpilledStates, old.SpilledStates, 0),
-            QuicklySentBytes = Pick(old.QuicklySentBytes, 1, 1),
+            QuicklySentBytes = Pick(old.QuicklySentBytes, old.QuicklySentBytes, 1),
         };
         // Reads that wait for their places also wait for their connections.
         return sizes.PausedReads < old.PausedReads ? sizes with { UnsentReplyBytes = 100 } : sizes;

@@ -257,7 +257,8 @@ public sealed class LogSpillTests
             _id = _cluster.Follower.Replica.Raft.Id;
             await StopFollowerAsync();
             _clerk = _cluster.NewClerk();
-            await WriteAsync(Keys);
+            // The follower must miss more than a snapshot has.
+            await WriteAsync(3 * Keys);
         }
 
         /// <summary>Starts another group on the leader's node only.</summary>

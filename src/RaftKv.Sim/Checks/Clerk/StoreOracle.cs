@@ -40,7 +40,7 @@ internal sealed class StoreOracle
     public event Action<LeaseLife>? LeaseEnded;
 
     /// <summary>The limits that a server may have.</summary>
-    public IReadOnlyList<KvLimits> Limits { get; }
+    public IReadOnlyList<KvLimits> Limits { get; set; }
 
     public SessionModel Sessions { get; }
 

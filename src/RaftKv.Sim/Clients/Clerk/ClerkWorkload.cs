@@ -186,6 +186,13 @@ internal sealed class ClerkWorkload : IWorkload
 
     public void Excuse(KvRequest request) => Store.Excuse(request);
 
+    /// <summary>Tells the oracles that the servers have other limits from now on.</summary>
+    public void ChangeLimits(Func<KvLimits, KvLimits> change)
+    {
+        foreach (var oracle in Store.Oracles)
+            oracle.Limits = [.. oracle.Limits.Select(change)];
+    }
+
     public void Judge()
     {
         if (_histories.Count > 0)
