@@ -25,13 +25,13 @@ internal static class MemberStart
             var owner = await FindOwnerAsync(options, platform);
             options = As(options, plan.IsOfClass ? server : server with { ClusterId = owner.ClusterId }, owner.Node);
             var disk = new MeteredDisk(platform.Disk);
-            await disk.MeasureAsync(names);
             // Members that have lost their data must not take this one for absent while it reads.
             using var listener = new BlankServer(options.Server.Node, platform)
             {
                 HasSeenCluster = true,
                 Reading = disk,
             };
+            await disk.MeasureAsync(names);
             var storage = server.Storage with { SkipsCommands = true, Progress = new(log, platform.Time) };
             var stored = await ReadMembersAsync(owner, storage, disk);
             // A server that has replaced another has a new id at the same address.

@@ -10,8 +10,11 @@ internal sealed class MeteredDisk(IDisk disk) : IDisk
     /// <summary>The number of bytes read so far.</summary>
     public long BytesRead { get; private set; }
 
-    /// <summary>The number of bytes that a start reads: the log and the snapshots.</summary>
-    public long BytesToRead { get; private set; }
+    /// <summary>
+    /// The number of bytes that a start reads: the log and the snapshots. It is 1 until they are measured, because in a
+    /// status 0 means that the node has no data to read.
+    /// </summary>
+    public long BytesToRead { get => Math.Max(1, field); private set; }
 
     /// <summary>The number of bytes written to the log so far.</summary>
     public long LogBytesWritten { get; private set; }
@@ -25,13 +28,16 @@ internal sealed class MeteredDisk(IDisk disk) : IDisk
     /// <summary>Sets <see cref="BytesToRead"/>.</summary>
     public async ValueTask MeasureAsync(IReadOnlyList<string> names)
     {
+        var bytes = 0L;
         foreach (var name in names)
         {
             if (!NewStorage.IsData(name) && !FirstReleaseSnapshotFile.IsName(name))
                 continue;
             using var file = await disk.OpenAsync(name);
-            BytesToRead += file.Length;
+            bytes += file.Length;
         }
+
+        BytesToRead = bytes;
     }
 
     public ValueTask<IReadOnlyList<string>> ListAsync() => disk.ListAsync();
