@@ -54,8 +54,11 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose learners say what they have yet to apply. The log does not record it.</summary>
     public const int WithApplyBacklog = 10;
 
+    /// <summary>The first version whose nodes exchange a <see cref="NodeReport"/>. The log does not record it.</summary>
+    public const int WithReports = 10;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithApplyBacklog);
+    public static ProtocolVersions Supported { get; } = new(1, WithReports);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)
