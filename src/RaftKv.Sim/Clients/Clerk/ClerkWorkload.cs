@@ -190,7 +190,10 @@ internal sealed class ClerkWorkload : IWorkload
     public void ChangeLimits(Func<KvLimits, KvLimits> change)
     {
         foreach (var oracle in Store.Oracles)
+        {
             oracle.Limits = [.. oracle.Limits.Select(change)];
+            oracle.Refusals.Quota = oracle.Limits[0].MaxStoreBytes;
+        }
     }
 
     public void Judge()
