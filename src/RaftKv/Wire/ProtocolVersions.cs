@@ -54,6 +54,9 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose voters state their promises for a lease. The log does not record it.</summary>
     public const int WithPromises = 9;
 
+    /// <summary>The first version whose learners say what they have yet to apply. The log does not record it.</summary>
+    public const int WithApplyBacklog = 10;
+
     /// <summary>The first version whose nodes exchange a <see cref="NodeReport"/>. The log does not record it.</summary>
     public const int WithReports = 10;
 
