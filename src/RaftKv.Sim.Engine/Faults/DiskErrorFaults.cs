@@ -12,6 +12,9 @@ internal sealed class DiskErrorFaults(SimWorld world, IReadOnlyList<SimNode> ser
     /// <summary>The mean time after which a disk works again by itself; zero: never.</summary>
     public TimeSpan RepairAfter { get; init; }
 
+    /// <summary>The time after which another program gives the space of a full disk back; zero: never.</summary>
+    public TimeSpan FullFor { get; init; }
+
     protected override void Strike()
     {
         var victim = Choose.Choose("victim", servers.Count);
@@ -41,6 +44,8 @@ internal sealed class DiskErrorFaults(SimWorld world, IReadOnlyList<SimNode> ser
             default:
                 volume.Faults.CapacityBytes = volume.UsedBytes + Choose.Choose("free bytes", 20_000);
                 Tell(victim, "its disk is nearly full");
+                if (FullFor > TimeSpan.Zero)
+                    Later(FullFor, () => volume.Faults.CapacityBytes = long.MaxValue);
                 break;
         }
 

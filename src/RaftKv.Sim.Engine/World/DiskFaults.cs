@@ -17,8 +17,11 @@ internal sealed class DiskFaults
     /// <summary>The time until which the flushes of files hang. Earlier writes still reach the page cache.</summary>
     public long FlushesHangUntilTicks { get; set; }
 
-    /// <summary>The size of the disk: the largest total length of all files, in bytes.</summary>
-    public long CapacityBytes { get; set; } = long.MaxValue;
+    /// <summary>The size of the disk, which no repair changes.</summary>
+    public long SizeBytes { get; set; } = long.MaxValue;
+
+    /// <summary>The largest total length of all files, in bytes: what other programs leave of the size.</summary>
+    public long CapacityBytes { get => Math.Min(field, SizeBytes); set; } = long.MaxValue;
 
     /// <summary>The next write stores only half of its bytes. The following flush reports the error.</summary>
     public bool NextWriteFails { get; set; }

@@ -149,11 +149,14 @@ internal enum Situation
     /// <summary>A leader takes the move of a shard back, because the new node has too little memory.</summary>
     ShardMoveTakenBack,
 
-    /// <summary>A full disk ends a snapshot that was meant to free space, and the server goes on.</summary>
+    /// <summary>A full disk ends a snapshot or another growing file, and the server goes on.</summary>
     SnapshotGivenUpOnFullDisk,
 
     /// <summary>A server refuses a backup, because its disk has no room.</summary>
     BackupRefused,
+
+    /// <summary>A store has filled the disks of its members, and refuses to grow.</summary>
+    StoreFillsDisks,
 
     /// <summary>The cluster of a class grows from one server to three.</summary>
     ClassGrown,

@@ -5,14 +5,13 @@ using RaftKv.Storage;
 namespace RaftKv.Sim.Cluster;
 
 /// <summary>
-/// The size of a machine's disk, which no exit or restart changes. A seed cannot know how much its node will need, so
-/// the disk grows with the files that the node must write, but never for an <see cref="OptionalSnapshot"/>. Such a disk
-/// is therefore no cause for an exit.
+/// The size of a machine's disk, which no exit or restart changes. It has <see cref="FixedBytes"/> in the seeds that
+/// know how much their nodes will need. In others it may have <see cref="SpareBytes"/>: it then grows with the files
+/// that the node must write, but never for an <see cref="OptionalSnapshot"/>. Such a disk reports no free space,
+/// because any figure would be wrong, so only a write finds it full.
 /// </summary>
-internal sealed class DiskSize(SimWorld world, Machine machine)
+internal sealed class DiskSize(Machine machine)
 {
-    public const string Property = "optional work leaves room for the log";
-
     private const int NoSpace = 28;
 
     private long _bytes;
@@ -20,6 +19,9 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
 
     /// <summary>Occurs when the node has learnt its free space.</summary>
     public event Action? Measured;
+
+    /// <inheritdoc cref="DiskFaults.SizeBytes"/>
+    public long FixedBytes { get => Volume.Faults.SizeBytes; set => Volume.Faults.SizeBytes = value; }
 
     /// <summary>The free space after the disk has grown; 0: the disk is endless.</summary>
     public long SpareBytes { get; set; }
@@ -33,7 +35,8 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
     public long MeasureFreeBytes()
     {
         NoteLimit();
-        var freeBytes = Math.Min(GrownBytes(), Volume.Faults.CapacityBytes) - Volume.UsedBytes;
+        var capacity = Volume.Faults.CapacityBytes;
+        var freeBytes = capacity == long.MaxValue ? capacity : Math.Max(0, capacity - Volume.UsedBytes);
         Measured?.Invoke();
         return freeBytes;
     }
@@ -53,7 +56,7 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
 
     /// <summary>Keeps a file that the node has just opened within the size.</summary>
     public IDiskFile Limit(string name, IDiskFile file) =>
-        SpareBytes > 0 && OptionalSnapshot.In(name, machine) is not null
+        SpareBytes > 0 && OptionalSnapshot.Is(name, machine)
             ? new LimitedFile(this, Subdirectory.PrefixOf(machine.Directory) + name, file)
             : file;
 
@@ -70,19 +73,8 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
     private long RoomOf(string name) =>
         GrownBytes() - Volume.UsedBytes + (Volume.Files.GetValueOrDefault(name)?.Length ?? 0);
 
-    private void RequireRoomForLog(string name, long roomBytes, long fileBytes)
-    {
-        var segmentBytes = machine.Node?.Options.Storage.SegmentBytes;
-        if (roomBytes >= segmentBytes && roomBytes - fileBytes < segmentBytes)
-            world.Fail(
-                Property,
-                $"on {machine.Address}, {name} takes {fileBytes} of {roomBytes} free bytes, but the next segment "
-                + $"needs {segmentBytes}");
-    }
-
     private sealed class LimitedFile(DiskSize disk, string name, IDiskFile file) : IDiskFile
     {
-        private readonly (long Room, int Changes) _atOpening = (disk.RoomOf(name), disk.Volume.NameChanges);
         private bool _isFull;
 
         public long Length => file.Length;
@@ -112,11 +104,7 @@ internal sealed class DiskSize(SimWorld world, Machine machine)
 
         private bool TryGrow(long length)
         {
-            var room = disk.RoomOf(name);
-            _isFull |= length > room;
-            // The node cannot know at once what other files have taken meanwhile.
-            if (!_isFull && (room, disk.Volume.NameChanges) == _atOpening)
-                disk.RequireRoomForLog(name, room, length);
+            _isFull |= length > disk.RoomOf(name);
             return !_isFull;
         }
     }

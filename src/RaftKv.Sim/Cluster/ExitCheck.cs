@@ -5,16 +5,19 @@ using RaftKv.Storage;
 
 namespace RaftKv.Sim.Cluster;
 
-/// <summary>A node must exit when its disk fails, and each exit needs a cause that the seed has injected.</summary>
+/// <summary>
+/// A node must exit when its disk fails, and each exit needs a cause that the seed has injected. A full disk is no such
+/// cause once the node runs, and neither is an error in a spill.
+/// </summary>
 internal sealed class ExitCheck(SimWorld world, Machine machine)
 {
     public const string Property = "every exit has a cause";
 
-    /// <summary>The last error that has hit only an <see cref="OptionalSnapshot"/>.</summary>
-    private InjectedFaultException? _harmless;
+    /// <summary>The errors that the node must survive.</summary>
+    private readonly List<Exception> _harmless = [];
 
-    /// <summary>Raised when the node has given up an <see cref="OptionalSnapshot"/>, and still runs.</summary>
-    public event Action? SurvivedFullDisk;
+    /// <summary>Raised when a running node meets its full disk.</summary>
+    public event Action? MetFullDisk;
 
     /// <summary>Whether a file that the node needs had an error, or the others could not help with a repair.</summary>
     /// <remarks>
@@ -23,7 +26,7 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
     /// </remarks>
     public bool HasCause(Exception failure, bool isAlone = false)
     {
-        if (failure is not IOException || failure.GetBaseException() == _harmless)
+        if (failure is not IOException || _harmless.Contains(failure.GetBaseException()))
             return false;
         // Only a start may need to delete a file at once.
         if (Machine.IsRefusedDeletion(failure))
@@ -45,21 +48,32 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
     {
         var error = machine.Host.DiskFaults.ReportedError;
         var fault = error?.InnerException as InjectedFaultException;
+        var file = fault?.File ?? "";
         // The file of the health check holds no data, so the node only reports its error.
-        var isOfProbe = fault?.File?.EndsWith(DiskProbe.FileName, StringComparison.Ordinal) == true;
+        var isOfProbe = file.EndsWith(DiskProbe.FileName, StringComparison.Ordinal);
         // Without room for its promise, a node gives none.
-        var isOfPromise = fault?.File?.Contains(PromiseFile.Name, StringComparison.Ordinal) == true
-            && DiskFullException.IsCauseOf(error!);
+        var isOfPromise = fault is { IsDiskFull: true } && file.Contains(PromiseFile.Name, StringComparison.Ordinal);
         if (isOfProbe || isOfPromise || Machine.IsRefusedDeletion(error))
             return;
-        var snapshot = OptionalSnapshot.HitBy(fault, machine);
-        // Commands write to the scratch file, too.
-        if (snapshot is not null && fault!.File != SimScratchFile.Name)
-            _harmless = fault;
-        RequireExit(error?.Message ?? "an error", snapshot);
+        var isFull = fault is { IsDiskFull: true } && IsGrowing(file);
+        if (!isFull && !file.EndsWith(SpillFile.Suffix, StringComparison.Ordinal))
+        {
+            RequireExit(error?.Message ?? "an error");
+        }
+        // A start may end instead, and say how much room it needs.
+        else if (machine.Node is not null)
+        {
+            _harmless.Add(fault!);
+            if (isFull)
+                MetFullDisk?.Invoke();
+        }
     }
 
-    private void RequireExit(string error, OptionalSnapshot? snapshot)
+    private static bool IsGrowing(string file) => file == SimScratchFile.Name
+        || file.Contains(SnapshotHeader.Prefix, StringComparison.Ordinal)
+        || file.Contains(BlankSegment.Prefix, StringComparison.Ordinal);
+
+    private void RequireExit(string error)
     {
         var loop = machine.Host.Platform!.Loop;
         var deadline = machine.Options.Replica.Raft.ElectionTimeout;
@@ -68,16 +82,10 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
             // A node that has lost its files keeps running, and promises nothing any more.
             if (loop.IsStopped || machine.Server is { Replica.Raft.IsWithdrawn: true })
                 return;
-            if (snapshot is { IsGivenUp: true })
-            {
-                SurvivedFullDisk?.Invoke();
-                return;
-            }
-
             // A node that has not begun to serve first removes its unfinished files, which takes as long as its disk.
-            if (machine.Host.IsPaused || machine.Node is null || snapshot is { IsOpen: true })
+            if (machine.Host.IsPaused || machine.Node is null)
             {
-                RequireExit(error, snapshot);
+                RequireExit(error);
                 return;
             }
 

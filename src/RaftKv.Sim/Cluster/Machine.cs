@@ -26,7 +26,7 @@ internal sealed class Machine
     {
         (_world, _options, Address, Id) = (world, options, address, id);
         Exits = new ExitCheck(world, this);
-        Size = new DiskSize(world, this);
+        Size = new DiskSize(this);
         Host = world.AddNode(address, Boot);
         Host.FaultHandler = failure =>
         {
@@ -354,7 +354,7 @@ internal sealed class Machine
         else if (Exits.HasCause(failure) || Exits.IsRemovedAndTooOld(failure))
             Exit(failure.Message);
         else if (DiskFullException.IsCauseOf(failure))
-            _world.Fail(ExitCheck.Property, $"{Host} exits because of work that it can do without: {failure.Message}");
+            _world.Fail(ExitCheck.Property, $"{Host} exits because its disk is full: {failure.Message}");
         else
             _world.Scheduler.Fail((SimLoop)loop, failure);
     }

@@ -1,40 +1,16 @@
 using RaftKv.Server;
-using RaftKv.Sim.World;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Cluster;
 
 /// <summary>
 /// An unfinished snapshot that a node can do without: one for a backup, a peer's repair or a defragmentation, or one
-/// that a learner receives. If it meets a full disk, the node must delete it and go on. So it must with a spill.
+/// that a learner receives. So it can with a spill.
 /// </summary>
-internal sealed class OptionalSnapshot(SimVolume volume, string file, KvServer server)
+internal static class OptionalSnapshot
 {
-    private readonly int _givenUpBefore = server.Replica.Snapshots.GivenUp;
-
-    /// <summary>Whether the node has deleted the file, or has tried to while another program held it.</summary>
-    /// <remarks>A snapshot that reads cold history moves other values to the scratch file.</remarks>
-    public bool IsGivenUp => file == SimScratchFile.Name
-        ? server.Replica.Snapshots.GivenUp > _givenUpBefore
-        : volume.Files.GetValueOrDefault(file) is null or { HasOutlivedDeletion: true };
-
-    /// <summary>Whether the server still works on a snapshot, because its disk is slow.</summary>
-    public bool IsOpen => server.Replica is { IsStopped: false } replica
-        && (replica.Snapshots.IsSaving || replica.SnapshotTransfers.QueuedBytes > 0);
-
-    /// <returns>Null if a fault has hit anything else.</returns>
-    public static OptionalSnapshot? HitBy(InjectedFaultException? fault, Machine machine) =>
-        fault is { IsDiskFull: true, File: { } file } ? In(file, machine) : null;
-
-    /// <returns>Null if the file is anything else.</returns>
-    public static OptionalSnapshot? In(string file, Machine machine)
-    {
-        var servers = KnownCluster.ServersOf(machine).Concat(machine.SideServers());
-        var server = file == SimScratchFile.Name
-            ? servers.FirstOrDefault(each => each.Replica.Snapshots.IsSavingOptional)
-            : servers.FirstOrDefault(each => CanDoWithout(each, file));
-        return server is null ? null : new OptionalSnapshot(machine.Disk.Volume, file, server);
-    }
+    public static bool Is(string file, Machine machine) =>
+        KnownCluster.ServersOf(machine).Concat(machine.SideServers()).Any(server => CanDoWithout(server, file));
 
     private static bool CanDoWithout(KvServer server, string file)
     {

@@ -274,7 +274,7 @@ internal sealed class SimCluster
             else if (Leads(machine.Server))
                 Situations.Reach(Situation.DiskOfLeaderFails);
         };
-        machine.Exits.SurvivedFullDisk += () => Situations.Reach(Situation.SnapshotGivenUpOnFullDisk);
+        machine.Exits.MetFullDisk += () => Situations.Reach(Situation.SnapshotGivenUpOnFullDisk);
         _machines.Add(machine);
         _hosts.Add(machine.Host);
         return machine;

@@ -1,6 +1,7 @@
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Faults;
 
@@ -40,11 +41,7 @@ internal sealed class SeedFaults
             new LockReplyFaults(world, cluster, configuration),
             new ClockFaults(world, cluster, configuration),
             new StandstillFaults(world, cluster, configuration),
-            new DiskErrorFaults(world, cluster.Hosts, configuration.Faults)
-            {
-                // An operator's machine may run no node, whose restart would repair the disk.
-                RepairAfter = configuration.Operator is null ? TimeSpan.Zero : TimeSpan.FromSeconds(1),
-            },
+            DiskErrors(world, cluster, configuration),
             new StartFaults(world, cluster, configuration),
             new DiskHangFaults(world, cluster, configuration),
             new DiskLossFaults(world, cluster, configuration),
@@ -74,6 +71,15 @@ internal sealed class SeedFaults
             .. AimedFaults.At(configuration.ClusterFaults.AimedAt, world, cluster, configuration.Faults),
         ];
     }
+
+    public static DiskErrorFaults DiskErrors(SimWorld world, SimCluster cluster, SeedConfiguration configuration) =>
+        new(world, cluster.Hosts, configuration.Faults)
+        {
+            // An operator's machine may run no node, whose restart would repair the disk.
+            RepairAfter = configuration.Operator is null ? TimeSpan.Zero : TimeSpan.FromSeconds(1),
+            // No node exits on a full disk, and so short a lack of space must cause no refusal.
+            FullFor = configuration.ElectionTimeout * 2,
+        };
 
     public void Begin()
     {

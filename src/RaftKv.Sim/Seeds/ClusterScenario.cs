@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "crossed",
+        "disks", "crossed",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -41,6 +41,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
         { Bottleneck: not null } => "bottleneck",
+        { FixedDisks: not null } => "disks",
         { Availability: not null } => "availability",
         { Directories: not null } => "directories",
         { Operator: not null } => "operator",
@@ -96,6 +97,14 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
             var bottleneck = new BottleneckSimulation(run, settings);
             watch?.Invoke(run.World, bottleneck.Cluster);
             bottleneck.Run();
+            return;
+        }
+
+        if (settings.FixedDisks is not null)
+        {
+            var disks = new FixedDiskSimulation(run, settings);
+            watch?.Invoke(run.World, disks.Cluster);
+            disks.Run();
             return;
         }
 

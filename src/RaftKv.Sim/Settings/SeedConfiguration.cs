@@ -113,6 +113,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public BottleneckSettings? Bottleneck { get; init; }
 
+    /// <summary>The disks that never grow, and the client that fills them; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public FixedDiskSettings? FixedDisks { get; init; }
+
     /// <summary>The faults that spare a majority, and the routine work beside them; null: none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AvailabilitySettings? Availability { get; init; }

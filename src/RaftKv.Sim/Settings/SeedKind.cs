@@ -9,6 +9,7 @@ internal enum SeedKind
     Bottleneck,
     Availability,
     Directories,
+    FixedDisks,
 
     // The other kinds have Clerks with the plain mix, or a replicated class.
     General,

@@ -21,6 +21,12 @@ internal static class Exclusions
         Hours,
     ];
 
+    private static readonly Trait[] _besideFixedDisks =
+    [
+        Crashes, Partitions, Pauses, DiskErrors, LostMessages, SlowLinks, Transfers, MemberChanges, ValuesOnDisk,
+        SnapshotRate, FewVoters,
+    ];
+
     /// <summary>These cost no leader its term, and delay no call.</summary>
     private static readonly Trait[] _harmless = [Strangers, OwnOptions, SmallNewDisks];
 
@@ -84,6 +90,8 @@ internal static class Exclusions
             "these scripts aim at the core or at idle time, where further operations would add little but cost"),
         new([FastFailovers, HeldReplies, BareMajority], _etcd, "these scripts aim at the core"),
         new([Hours], [FewVoters], "its timeouts do not depend on the number of servers"),
+        new([FixedDisks], [.. Traits.Except(_besideFixedDisks)],
+            "their seeds have a client of their own, and only the faults that leave a member behind"),
         new([SteadyClient], _operations, "its seeds have Clerks with the plain mix"),
     ];
 

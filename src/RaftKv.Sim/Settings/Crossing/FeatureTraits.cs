@@ -62,6 +62,8 @@ internal static class FeatureTraits
 
     public static Trait Bottleneck { get; } = new("bottleneck", seed => seed.Bottleneck is not null);
 
+    public static Trait FixedDisks { get; } = new("fixed disks", seed => seed.FixedDisks is not null);
+
     public static Trait PunctualCalls { get; } = new(
         "punctual calls", seed => seed.Operations is { IsFaultFree: true });
 

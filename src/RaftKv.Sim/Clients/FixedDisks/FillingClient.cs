@@ -1,0 +1,113 @@
+using RaftKv.Client;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Clients;
+
+/// <summary>A Clerk whose calls wait for their answers, and the keys that the store must have after them.</summary>
+internal sealed class FillingClient
+{
+    private readonly SimWorld _world;
+    private readonly SimCluster _cluster;
+    private readonly SimNode _host;
+    private readonly SortedSet<int> _keys = [];
+    private Clerk? _clerk;
+    private int _knownMachines;
+
+    public FillingClient(SimWorld world, SimCluster cluster)
+    {
+        _world = world;
+        _cluster = cluster;
+        _host = world.AddNode("client", _ => { });
+        _host.Start();
+    }
+
+    /// <summary>The numbers of the keys that exist.</summary>
+    public IReadOnlyCollection<int> Keys => _keys;
+
+    /// <summary>The number of requests so far.</summary>
+    public int Calls { get; private set; }
+
+    /// <summary>The revision of the last change.</summary>
+    public long Revision { get; private set; }
+
+    /// <summary>Puts some keys at the same time.</summary>
+    /// <returns>The refusal of one of them; null if the store has taken all.</returns>
+    public KvRefusal? Put(params int[] keys)
+    {
+        var value = new byte[FixedDiskSettings.ValueBytes];
+        var results = Execute("a write", [.. keys.Select(key => KvRequest.Put(NameOf(key), value))]);
+        _keys.UnionWith(keys.Where((_, position) => results[position].Refusal is null));
+        return results.Select(result => result.Refusal).FirstOrDefault(refusal => refusal is not null);
+    }
+
+    /// <summary>Deletes the keys from one on, with one command or with one for each key.</summary>
+    public void DeleteFrom(int first, bool atOnce)
+    {
+        KvRequest[] deletions = atOnce
+            ? [KvRequest.DeleteRange(new KvScan { From = NameOf(first), To = "l" })]
+            : [.. _keys.Where(key => key >= first).Select(key => KvRequest.Delete(NameOf(key)))];
+        foreach (var some in deletions.Chunk(4))
+            Require("a deletion", some);
+        _keys.RemoveWhere(key => key >= first);
+    }
+
+    /// <summary>Compacts all history, unless the leader has done so.</summary>
+    public void Compact()
+    {
+        if (Execute("a compaction", KvRequest.Compact(Revision))[0].Refusal is { Reason: not KvReason.Compacted } other)
+            throw new KvRejectedException($"a compaction is refused: {other}");
+    }
+
+    /// <summary>Executes requests at the same time. A refusal fails the run.</summary>
+    public KvResult[] Require(string what, params KvRequest[] requests)
+    {
+        var results = Execute(what, requests);
+        return results.Select(result => result.Refusal).FirstOrDefault(refusal => refusal is not null) is { } refusal
+            ? throw new KvRejectedException($"{what} is refused: {refusal}")
+            : results;
+    }
+
+    private static string NameOf(int key) => FormattableString.Invariant($"k{key:D4}");
+
+    private KvResult[] Execute(string what, params KvRequest[] requests)
+    {
+        Task<KvResult[]>? running = null;
+        _host.Post(() => running = Task.WhenAll(requests.Select(ExecuteAsync).ToArray()));
+        _world.Await(what, () => running is { IsCompleted: true });
+        Calls += requests.Length;
+        return running!.GetAwaiter().GetResult();
+    }
+
+    private async Task<KvResult> ExecuteAsync(KvRequest request)
+    {
+        try
+        {
+            var result = await ClerkOfAllMachines().ExecuteAsync(request);
+            Revision = Math.Max(Revision, result.Revision);
+            return result;
+        }
+        catch (KvRejectedException rejected) when (rejected.Refusal is { } refusal)
+        {
+            return new KvResult(KvStatus.Rejected) { Refusal = refusal };
+        }
+    }
+
+    /// <summary>The first machines may all have left the cluster, so the Clerk must know the later ones.</summary>
+    private Clerk ClerkOfAllMachines()
+    {
+        if (_clerk is not null && _knownMachines == _cluster.Machines.Count)
+            return _clerk;
+        _clerk?.Dispose();
+        _knownMachines = _cluster.Machines.Count;
+        var options = new ClerkOptions
+        {
+            ClusterId = SimCluster.ClusterId,
+            Endpoints = [.. _cluster.Addresses],
+            OperationTimeout = Timeout.InfiniteTimeSpan,
+        };
+        return _clerk = new Clerk(_host.Platform!, options);
+    }
+}

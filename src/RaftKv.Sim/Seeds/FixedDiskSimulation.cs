@@ -1,0 +1,173 @@
+using RaftKv.Diagnostics;
+using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Faults;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+using static RaftKv.Sim.Settings.FixedDiskSettings;
+
+namespace RaftKv.Sim.Seeds;
+
+/// <summary>
+/// Runs a seed on disks that never grow. Under faults, a client fills the store, overwrites it three times, and adds
+/// keys until it is refused. Then it deletes most of them, and writes again. <see cref="ExitCheck"/> fails the run if
+/// a member ends on its full disk.
+/// </summary>
+internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration configuration)
+{
+    public const string Property = "the manual's machines suffice";
+
+    private const int Overwrites = 3;
+
+    /// <summary>A client that compacts by itself does so after this many writes, which fit its history.</summary>
+    private const int WritesPerCompaction = 8;
+
+    /// <summary>The election timeouts within which a store must notice that it has space again.</summary>
+    private const int TimeoutsToResume = 30;
+
+    private readonly SimWorld _world = run.World;
+    private readonly FixedDiskSettings _settings = configuration.FixedDisks!;
+    private readonly ManualsDisks _disks = new(configuration);
+    private int _writes;
+
+    public SimCluster Cluster { get; } = new(run.World, configuration);
+
+    public void Run()
+    {
+        _world.Network.Describe = Wire.FrameText.Describe;
+        run.Servers = Cluster.Hosts;
+        Cluster.Configure(WithSizesOfRealNode);
+        Cluster.MachineAdded += GiveDisk;
+        foreach (var machine in Cluster.Machines)
+        {
+            GiveDisk(machine);
+            machine.Host.Start();
+        }
+
+        var client = new FillingClient(_world, Cluster);
+        run.CompleteResult = result => result with
+        {
+            Operations = client.Calls,
+            Elections = Cluster.Checks.LedTerms,
+            Situations = Cluster.Situations.ByName(),
+        };
+        run.NoteCheck("Raft's invariants");
+        run.Check("the manual's disks", () => RunClient(client));
+    }
+
+    private void RunClient(FillingClient client)
+    {
+        var lease = client.Require("a lease", KvRequest.GrantLease(TimeSpan.FromHours(1)))[0].Leases![0].Id;
+        run.Inject([.. Faults()]);
+        for (var key = 0; key < (1 + Overwrites) * Keys; key += 2)
+            Put(client, key % Keys);
+        Overfill(client);
+        run.Repair(Cluster.Hosts);
+        _world.Sleep(TimeoutsToResume * configuration.ElectionTimeout);
+        var refusal = Overfill(client);
+        Require($"{refusal}".Contains("the disk of node", StringComparison.Ordinal), $"a full store says: {refusal}");
+        Cluster.Situations.Reach(Situation.StoreFillsDisks);
+
+        client.Require("a read", KvRequest.Get("k0000"));
+        client.Require("a renewal", KvRequest.RenewLease(lease));
+        client.Require("a revocation", KvRequest.RevokeLease(lease));
+        client.DeleteFrom(Keys / 4, _settings.DeletesAtOnce);
+        client.Compact();
+        RequireWritesAgain(client);
+        RequireConvergence(client);
+    }
+
+    /// <summary>Puts a key and the next one. The store may refuse them only if the manual says so.</summary>
+    private KvRefusal? Put(FillingClient client, int key)
+    {
+        var refusal = client.Put(key, key + 1);
+        var keys = client.Keys.Count;
+        Require(
+            refusal is null || (refusal.Reason is KvReason.StoreFull or KvReason.NoSpace && _disks.MayBeFullWith(keys)),
+            $"with {keys} keys on disks of {_disks.BytesOfMajority} bytes, a write is refused: {refusal}");
+        _writes += 2;
+        if (_settings.RaisesAlarms && _writes % WritesPerCompaction == 0)
+            client.Compact();
+        _world.Sleep(configuration.ElectionTimeout / 8);
+        return refusal;
+    }
+
+    private KvRefusal Overfill(FillingClient client)
+    {
+        while (true)
+        {
+            var keys = client.Keys.Count;
+            Require(keys * ValueBytes < _disks.BytesOfMajority, $"the store has taken {keys} keys, and refuses none");
+            if (Put(client, client.Keys.Max() + 1) is { } refusal)
+                return refusal;
+        }
+    }
+
+    private void RequireWritesAgain(FillingClient client)
+    {
+        for (var attempt = 0; client.Put(0) is { } refusal; attempt++)
+        {
+            Require(attempt < TimeoutsToResume, $"after the deletions, the store still says: {refusal}");
+            _world.Sleep(configuration.ElectionTimeout);
+            foreach (var leader in Cluster.Leaders.ToArray())
+                leader.Post(DisarmAsync);
+        }
+
+        for (var key = 0; key < Keys / 2; key += 2)
+            Put(client, key % (Keys / 4));
+    }
+
+    private void RequireConvergence(FillingClient client)
+    {
+        // The operator enlarges a single small disk. Equal disks must need no help.
+        foreach (var machine in Cluster.Machines)
+            machine.Size.FixedBytes = _disks.BytesOfMajority;
+        var hasSettled = _world.RunUntil(Cluster.IsSettled, Waiting.Patience);
+        Require(hasSettled, $"after the deletions, {Cluster.Unsettled()}; {Cluster.DescribeFollowers()}");
+        var keys = Cluster.Leaders.First().Server!.StateMachine.KeyCount;
+        Require(keys == client.Keys.Count, $"the store has {keys} keys, but has acknowledged {client.Keys.Count}");
+    }
+
+    private static async Task DisarmAsync(KvServer leader)
+    {
+        foreach (var alarm in leader.StateMachine.Alarms.Raised)
+            await leader.ProposeAsync(new KvCommand(alarm.ToRequest(isRaised: false), default, new(1), new(1)));
+    }
+
+    private void GiveDisk(Machine machine) => machine.Size.FixedBytes = _disks.BytesOf(machine.Id);
+
+    private IEnumerable<FaultInjector> Faults()
+    {
+        var hosts = Cluster.Hosts;
+        yield return new CrashFaults(_world, hosts, configuration.Faults);
+        yield return new PartitionFaults(_world, hosts, configuration.Faults);
+        yield return new PauseFaults(_world, hosts, configuration.Faults);
+        yield return SeedFaults.DiskErrors(_world, Cluster, configuration);
+        yield return new SlowLinkFaults(_world, Cluster, configuration);
+        yield return new TransferFaults(_world, Cluster, configuration);
+        yield return new BackupRequests(_world, Cluster, configuration);
+        // A change could make the small disk indispensable.
+        if (!_disks.HaveSmallMinority)
+            yield return new MembershipFaults(_world, Cluster, configuration);
+    }
+
+    private KvServerOptions WithSizesOfRealNode(KvServerOptions options) => options with
+    {
+        Replica = options.Replica with
+        {
+            SnapshotEveryBytes = 4 * SegmentBytes,
+            TrailingBytes = SegmentBytes,
+            MaxLogBytes = _settings.HasSmallHeap ? Keys * ValueBytes / 3 : long.MaxValue,
+        },
+        KeyValue = options.KeyValue with { MaxHistoryBytes = _settings.RaisesAlarms ? 0 : HistoryBytes },
+    };
+
+    private void Require(bool holds, string finding)
+    {
+        if (!holds || _world.Failure is not null)
+            throw new InvariantViolationException(Property, $"{finding}. The seed has {_settings}");
+    }
+}
