@@ -60,6 +60,7 @@ public sealed class LocalMachine : IDisposable
         {
             CollectorPauses = GC.GetTotalPauseDuration,
             FreeDiskBytes = _disk.FreeBytesAsync,
+            FreeLogDiskBytes = _disk.IsSplit ? _disk.FreeLogBytesAsync : null,
             LiveHeapBytes = Nodes.LiveHeap.Measure,
         };
     }

@@ -4,7 +4,10 @@ namespace RaftKv.KeyValue;
 /// A file for data that its process can restore from elsewhere. Nothing in it has to survive the process, so it is
 /// never flushed. Its operations block the node's loop.
 /// </summary>
-/// <remarks>After a failed operation, the node must stop. <c>ToString</c> names the file in messages.</remarks>
+/// <remarks>
+/// After a failed operation, the node must stop, unless a write has only found the disk full. <c>ToString</c> names the
+/// file in messages.
+/// </remarks>
 public interface IScratchFile : IDisposable
 {
     /// <summary>Reads bytes that were written before.</summary>

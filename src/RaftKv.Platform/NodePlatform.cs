@@ -25,6 +25,9 @@ public sealed record NodePlatform(
     /// <summary>Asks for the free space in <see cref="Disk"/>; the largest number if it is unknown.</summary>
     internal Func<ValueTask<long>> FreeDiskBytes { get; init; } = static () => new(long.MaxValue);
 
+    /// <summary>The same for the log; <see langword="null"/> if it has no directory of its own.</summary>
+    internal Func<ValueTask<long>>? FreeLogDiskBytes { get; init; }
+
     /// <summary>
     /// The bytes that have survived the last full garbage collection; <see langword="null"/>: unknown. The argument
     /// asks for another collection soon. A node refuses work while the figure is near its limit.

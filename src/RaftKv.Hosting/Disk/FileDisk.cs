@@ -54,6 +54,9 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         _thread = new DiskThread("disk " + directory, loop);
     }
 
+    /// <summary>Whether the log has a directory of its own.</summary>
+    public bool IsSplit => _paths.IsSplit;
+
     /// <summary>Frees the space of large files that are deleted.</summary>
     public TaskScheduler Freeing { get; init; } = TaskScheduler.Default;
 
@@ -151,12 +154,10 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     }
 
     /// <summary>The free space in the data directory; the largest number if the system does not say it.</summary>
-    public async ValueTask<long> FreeBytesAsync()
-    {
-        var bytes = FreeSpace.Unknown;
-        await _thread.RunAsync(() => bytes = _freeSpace.Measure());
-        return bytes;
-    }
+    public ValueTask<long> FreeBytesAsync() => MeasureAsync(_freeSpace);
+
+    /// <summary>The same for the directory of the log.</summary>
+    public ValueTask<long> FreeLogBytesAsync() => MeasureAsync(_freeSpaceOfLog);
 
     /// <summary>Creates an empty file that is deleted when it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
@@ -180,6 +181,13 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
 
     private static bool IsInPlace(FileStream? held) =>
         held is null || (File.Exists(held.Name) && !OpenFiles.IsReplaced(held.Name, held.SafeFileHandle));
+
+    private async ValueTask<long> MeasureAsync(FreeSpace space)
+    {
+        var bytes = FreeSpace.Unknown;
+        await _thread.RunAsync(() => bytes = space.Measure());
+        return bytes;
+    }
 
     /// <summary>Runs an operation that may change a directory, unless another one has taken its path.</summary>
     private ValueTask ChangeAsync(Action operation) => _thread.RunAsync(() =>

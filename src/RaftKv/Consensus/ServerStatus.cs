@@ -18,6 +18,12 @@ public sealed record ServerStatus(
     /// <summary>The age of the oldest write to the log that is not durable.</summary>
     public TimeSpan DiskDelay { get; init; }
 
+    /// <summary>The disk of the data directory; <see langword="null"/> if its free space is unknown.</summary>
+    internal DiskSpace? Disk { get; init; }
+
+    /// <summary>The same for the log, if it has a disk of its own.</summary>
+    internal DiskSpace? LogDisk { get; init; }
+
     /// <summary>The followers; empty if this server is not the leader.</summary>
     public IReadOnlyList<FollowerStatus> Followers { get; init; } = [];
 

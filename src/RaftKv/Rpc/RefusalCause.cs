@@ -32,4 +32,7 @@ internal enum RefusalCause
 
     /// <summary>The heap of a voter is nearly full.</summary>
     FullHeap,
+
+    /// <summary>No majority of the voters has disk space for a write at the moment.</summary>
+    FullDisk,
 }

@@ -51,6 +51,9 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The most compacted history that stays in memory for one slow reader.</summary>
     public long BacklogBytes => Percent(10);
 
+    /// <summary>The most memory for values that should leave it, while the disk is full.</summary>
+    public long UnwrittenValueBytes => Percent(10);
+
     /// <summary>The total of all uses beyond which values leave the memory, and the log is kept short.</summary>
     public long AmpleBytes => Percent(45);
 

@@ -26,10 +26,18 @@ internal sealed class BlankSegment
         IDisk disk, string temporaryName, long length, int unflushedBytes)
     {
         var file = await disk.OpenAsync(temporaryName);
-        while (file.Length < length)
+        try
         {
-            file.SetLength(Math.Min(length, file.Length + unflushedBytes));
-            await file.FlushAsync();
+            while (file.Length < length)
+            {
+                file.SetLength(Math.Min(length, file.Length + unflushedBytes));
+                await file.FlushAsync();
+            }
+        }
+        catch (IOException)
+        {
+            file.Dispose();
+            throw;
         }
 
         return new BlankSegment(disk, file, temporaryName);

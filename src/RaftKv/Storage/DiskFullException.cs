@@ -1,6 +1,6 @@
 namespace RaftKv.Storage;
 
-/// <summary>The disk has no room for a snapshot that the node can do without. The storage still works.</summary>
+/// <summary>The disk has no room for a snapshot or a spill. The storage still works.</summary>
 internal sealed class DiskFullException(string message) : Exception(message)
 {
     /// <summary>The beginning of the refusal that a client gets.</summary>

@@ -7,7 +7,7 @@ namespace RaftKv.Storage;
 /// A node's directory that moves old segments and snapshots into a folder instead of deleting them. So the history
 /// costs no write. A failure of the folder only leaves a gap, and the history gives way when the disk is nearly full.
 /// </summary>
-internal sealed partial class KeptHistory : IDisk, ILossDetector
+internal sealed partial class KeptHistory : IDisk, ILossDetector, IDiskTenant
 {
     /// <summary>The disk keeps room for this many new files, so that a state can grow between two snapshots.</summary>
     private const int ReservedFiles = 4;
@@ -19,6 +19,8 @@ internal sealed partial class KeptHistory : IDisk, ILossDetector
     private Task _trimming = Task.CompletedTask;
     private long? _lastNumber;
     private long _largestBytes;
+    private long _keptBytes;
+    private bool _mustShrink;
     private bool _hasFailed;
     private bool _isShortOfSpace;
     private bool _cannotDelete;
@@ -39,6 +41,8 @@ internal sealed partial class KeptHistory : IDisk, ILossDetector
         _log = log;
         _ = TrimAsync();
     }
+
+    public DiskShare Share => new() { SpareBytes = _cannotDelete ? 0 : _keptBytes };
 
     private long ReservedBytes => ReservedFiles * _largestBytes;
 
@@ -74,6 +78,14 @@ internal sealed partial class KeptHistory : IDisk, ILossDetector
 
     public ValueTask<string?> FindLostAsync(IReadOnlyList<(string Name, long Bytes)> files) =>
         _disk is ILossDetector detector ? detector.FindLostAsync(files) : default;
+
+    /// <summary>Deletes the oldest file, whatever kind is asked for: each deleted snapshot arrives here.</summary>
+    public async Task GiveWayAsync(SpareFiles files)
+    {
+        await _trimming;
+        _mustShrink = true;
+        await TrimAsync();
+    }
 
     /// <summary>Only a compaction deletes the oldest of several segments. Others are unused or damaged.</summary>
     private async ValueTask<bool> IsWorthKeepingAsync(string name)
@@ -133,13 +145,15 @@ internal sealed partial class KeptHistory : IDisk, ILossDetector
     {
         var files = await ListKeptAsync();
         _largestBytes = files.Select(file => file.Bytes).Append(_largestBytes).Max();
-        var beyondLimit = files.Sum(file => file.Bytes) - _options.MaxBytes;
+        _keptBytes = files.Sum(file => file.Bytes);
+        var beyondLimit = _keptBytes - _options.MaxBytes;
         var freeBytes = await _freeBytes();
         var lacking = ReservedBytes - freeBytes;
         if (lacking > 0 && !_isShortOfSpace)
             LogShortOfSpace(_log, freeBytes >> 20, ReservedBytes >> 20);
         _isShortOfSpace = lacking > 0;
-        var excessBytes = Math.Max(beyondLimit, lacking);
+        var excessBytes = Math.Max(Math.Max(beyondLimit, lacking), _mustShrink ? 1 : 0);
+        _mustShrink = false;
         var hasDeleted = false;
         foreach (var (name, bytes) in files.TakeWhile(_ => excessBytes > 0))
         {

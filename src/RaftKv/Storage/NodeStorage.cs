@@ -36,6 +36,12 @@ internal sealed class NodeStorage : IDisposable
     /// <summary>The directory as the log and the snapshots use it.</summary>
     public DeferredDeletions Deletions { get; }
 
+    /// <inheritdoc cref="WriteAheadLog.Account"/>
+    public DiskAccount Account => _log.Account;
+
+    /// <inheritdoc cref="WriteAheadLog.WrittenBytes"/>
+    public long WrittenLogBytes => _log.WrittenBytes;
+
     /// <summary>The promises of all groups for read leases.</summary>
     public required PromiseFile Promises { get; init; }
 
@@ -296,7 +302,7 @@ internal sealed class NodeStorage : IDisposable
     {
         _snapshots.Remove(group, out var snapshots);
         foreach (var snapshot in snapshots ?? [])
-            await Deletions.DeleteAsync(snapshot);
+            await Account.FreeAsync(Deletions.DeleteAsync(snapshot));
     }
 
     private static string PrefixOfSnapshots(GroupId group) =>

@@ -49,14 +49,20 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="StorageOptions.SnapshotChunkBytes"/>
     public int ChunkBytes => node.Options.SnapshotChunkBytes;
 
-    /// <inheritdoc cref="StorageOptions.SegmentBytes"/>
-    public int SegmentBytes => node.Options.SegmentBytes;
+    /// <inheritdoc cref="NodeStorage.Account"/>
+    public DiskAccount Account => node.Account;
+
+    /// <inheritdoc cref="NodeStorage.WrittenLogBytes"/>
+    public long WrittenLogBytes => node.WrittenLogBytes;
+
+    /// <inheritdoc cref="SnapshotStore.Share"/>
+    public DiskShare SnapshotShare => snapshots.Share;
 
     /// <inheritdoc cref="NodeStorage.Promises"/>
     public PromiseFile Promises => node.Promises;
 
     /// <summary>The compacted entries that the group keeps for followers.</summary>
-    public SpillStore Spill { get; } = new(disk, log.Id, node.Options.Sizes);
+    public SpillStore Spill { get; } = new(node.Account.Limit(disk, DiskUse.Spill), log.Id, node.Options.Sizes);
 
     /// <summary>The snapshot to which the durable log refers.</summary>
     public SnapshotId SnapshotInForce => log.Durable.Snapshot;
@@ -112,11 +118,12 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <param name="isChanges">
     /// Whether the content is what has changed since the newest snapshot. <see cref="CanExtend"/> must allow it.
     /// </param>
-    /// <param name="room">Makes it optional: a lack of room is only a <see cref="DiskFullException"/>.</param>
+    /// <param name="isOptional">Whether the node can do without it.</param>
     /// <returns>The length of the content in bytes; <see langword="null"/> if the snapshot was ignored.</returns>
+    /// <exception cref="DiskFullException">The node's disk has no room for it.</exception>
     public ValueTask<long?> SaveSnapshotAsync(
-        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, DiskRoom? room = null) =>
-        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, room));
+        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, bool isOptional = false) =>
+        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, isOptional));
 
     /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
     public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);
@@ -124,8 +131,8 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="SnapshotReaders.Renew"/>
     public void RenewSnapshotReaders(Func<NodeId, bool> isReading) => snapshots.RenewReaders(isReading);
 
-    /// <inheritdoc cref="SnapshotStore.DeleteObsoleteAsync"/>
-    public ValueTask DeleteObsoleteSnapshotsAsync() => Watch(snapshots.DeleteObsoleteAsync);
+    /// <inheritdoc cref="SnapshotStore.DeleteSpareAsync"/>
+    public ValueTask DeleteSpareSnapshotsAsync(SpareFiles files) => Watch(() => snapshots.DeleteSpareAsync(files));
 
     /// <inheritdoc cref="SnapshotStore.HasReaderBefore"/>
     public bool HasSnapshotReaderBefore(LogIndex index) => snapshots.HasReaderBefore(index);
@@ -136,11 +143,12 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <summary>
     /// Stores a received piece of a snapshot. Pieces must arrive in order and belong to one snapshot. A piece at offset
     /// 0 of another snapshot starts over. Any other piece is not stored, and the result contains the expected offset.
-    /// Only one call may run at a time.
+    /// Only one call may run at a time. The rest of the snapshot must fit beside <c>keptBytes</c>.
     /// </summary>
+    /// <exception cref="DiskFullException">The node's disk has no room for it.</exception>
     public ValueTask<SnapshotReceipt> StoreChunkAsync(
-        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, DiskRoom? room = null) =>
-        node.Watch(() => snapshots.StoreChunkAsync(id, offset, totalBytes, data, room));
+        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, long keptBytes = 0) =>
+        node.Watch(() => snapshots.StoreChunkAsync(id, offset, totalBytes, data, keptBytes));
 
     /// <summary>
     /// Reads a piece of a snapshot to send. If snapshot <paramref name="id"/> is gone, it reads the newest one from

@@ -10,6 +10,12 @@ internal sealed class SegmentWriter(IDiskFile file, long length, uint checksum, 
     /// <summary>The checksum of the segment's header.</summary>
     public uint Checksum => checksum;
 
+    /// <summary>The length of the file.</summary>
+    public long Length => length;
+
+    /// <summary>The bytes after the last batch.</summary>
+    public long UnusedBytes => length - _offset;
+
     /// <summary>Whether the next segment will be needed soon.</summary>
     public bool IsHalfFull => _offset > length / 2;
 

@@ -36,6 +36,9 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
     /// <summary>The snapshot to which the changes in this file belong.</summary>
     public SnapshotFile? Base { get; set; }
 
+    /// <summary>Whether the file is only a part of a received chain, which goes if the rest never arrives.</summary>
+    public bool IsProvisional { get; set; }
+
     /// <summary>Whether <see cref="SnapshotStore"/> must keep the file.</summary>
     public bool IsNeeded { get; set; }
 
@@ -133,6 +136,8 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
         {
             reached?.Invoke(offset);
             var data = await read;
+            if (restore is IPausingRestore pausing)
+                await pausing.WaitAsync();
             checksum = Crc32C.Append(checksum, data.Span);
             try
             {

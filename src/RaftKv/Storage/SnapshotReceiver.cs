@@ -33,8 +33,17 @@ internal sealed class SnapshotReceiver(SnapshotId id, long totalBytes, IReadOnly
     /// <summary>The writer of the current file; <see langword="null"/> until its first piece has arrived.</summary>
     public SnapshotWriter? Writer { get; set; }
 
-    /// <summary>The room for the snapshot, once the node has found that it can do without it.</summary>
-    public DiskRoom? Room { get; set; }
+    /// <summary>The bytes that this reception has put on the disk, without those of the current file.</summary>
+    public long CompletedBytes
+    {
+        get
+        {
+            var bytes = 0L;
+            for (var file = Last; file is { IsProvisional: true }; file = file.Base)
+                bytes += file.Header.FileBytes;
+            return bytes;
+        }
+    }
 
     /// <summary>Whether a piece is being stored.</summary>
     public bool IsStoring { get; set; }

@@ -11,11 +11,16 @@ namespace RaftKv.Storage;
 /// </summary>
 internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog log)
 {
-    private readonly List<SnapshotFile> _files = [];
+    private readonly SnapshotFiles _files = new();
+    private readonly DiskAccount _account = options.Account ?? new(options.SegmentBytes);
     private readonly SnapshotReaders _readers = new(options.Sizes.FilesBehindReader);
     private SnapshotReceiver? _reception;
     private Task _completing = Task.CompletedTask;
     private long _temporaryFiles;
+
+    // The snapshot that this node has begun last, and its writer while it is a full one in progress.
+    private SnapshotId _ownId;
+    private SnapshotWriter? _unfinished;
 
     // The snapshot that needs all files. While it is in force, no flush has to look for obsolete ones.
     private SnapshotId? _needsAllFiles;
@@ -23,11 +28,20 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     /// <summary>Whether <see cref="DeleteObsoleteAsync"/> has work to do.</summary>
     public bool HasObsolete => HasObsoleteReception || Obsolete() is not null;
 
-    /// <summary>The newest durable snapshot. Any thread may read it.</summary>
-    public SnapshotFile? Newest { get; private set; }
+    /// <inheritdoc cref="SnapshotFiles.Newest"/>
+    public SnapshotFile? Newest => _files.Newest;
 
-    /// <summary>The newest durable snapshot that is a single file with the whole state.</summary>
-    public SnapshotFile? NewestFull => _files.Where(file => file.IsFull).MaxBy(file => file.Id.Index);
+    /// <inheritdoc cref="SnapshotFiles.NewestFull"/>
+    public SnapshotFile? NewestFull => _files.NewestFull;
+
+    /// <summary>The disk space of the files.</summary>
+    public DiskShare Share => new()
+    {
+        ChainBytes = _files.ChainBytes,
+        UnfinishedBytes = _unfinished?.Length ?? 0,
+        SpareBytes = _files.Bytes - _files.ChainBytes - (_reception?.CompletedBytes ?? 0),
+        ReceivedBytes = (_reception?.CompletedBytes ?? 0) + (_reception?.Writer?.Length ?? 0),
+    };
 
     /// <summary>Whether a snapshot is durable.</summary>
     public bool Contains(SnapshotId id) => Find(id) is not null;
@@ -56,11 +70,12 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             var newest = await OpenAsync(InForce.Index, "the log refers to this snapshot");
             for (var file = newest; !file.IsFull; file = file.Base)
                 file.Base = await OpenAsync(file.Header.Base, $"{file.Name} contains only the changes since then");
+            _files.MeasureChain();
         }
 
         foreach (var other in found)
         {
-            if (!_files.Exists(file => file.Name == other))
+            if (!_files.All.Any(file => file.Name == other))
                 await disk.DeleteAsync(other);
         }
 
@@ -76,24 +91,30 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
 
     /// <summary>Makes a snapshot durable, unless it is already durable or older than the current one.</summary>
     /// <returns>The length of the content in bytes; <see langword="null"/> if nothing was written.</returns>
-    /// <exception cref="DiskFullException">The snapshot is optional, and has no room.</exception>
+    /// <exception cref="DiskFullException">The node's disk has no room for it.</exception>
     public async ValueTask<long?> SaveAsync(
-        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges, DiskRoom? room)
+        SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges, bool isOptional)
     {
         var since = isChanges ? Newest : null;
+        _ownId = id;
+        if (Find(id) is { IsProvisional: true } received)
+            _files.Adopt(received);
         if (!IsWanted(id, !isChanges))
             return null;
+        var use = isChanges ? DiskUse.Changes : isOptional ? DiskUse.OptionalSnapshot : DiskUse.Snapshot;
         SnapshotWriter? writer = null;
         long? bytes;
         try
         {
-            writer = await CreateAsync(id, since);
-            bytes = await WriteAsync(writer, cut, takeTurn, room);
-            if (room is not null && bytes is not null)
+            writer = await CreateAsync(id, since, use);
+            _unfinished = isChanges ? null : writer;
+            bytes = await WriteAsync(writer, cut, takeTurn);
+            if (bytes is not null)
                 await writer.SealAsync();
         }
-        catch (Exception failure) when (room is not null && DiskFullException.IsCauseOf(failure))
+        catch (Exception failure) when (IsLackOfRoom(failure))
         {
+            _unfinished = null;
             if (writer is not null)
                 await writer.DiscardAsync();
             throw new DiskFullException(failure.Message);
@@ -102,7 +123,8 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         if (bytes is null)
             await writer.DiscardAsync();
         else
-            await CompleteAsync(writer);
+            await CompleteAsync(writer, isProvisional: false);
+        _unfinished = null;
         return bytes;
     }
 
@@ -117,30 +139,46 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         _readers.Files.Any(file => new SnapshotChain(file).Files[0].Id.Index < index);
 
     /// <summary>Stores a received piece. Only one call may run at a time.</summary>
-    /// <exception cref="DiskFullException">The snapshot is optional, and has no room.</exception>
+    /// <exception cref="DiskFullException">The rest has no room on the node's disk, so it is given up.</exception>
     public async ValueTask<SnapshotReceipt> StoreChunkAsync(
-        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, DiskRoom? room)
+        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, long keptBytes)
     {
+        if (Find(id) is { IsProvisional: true } received)
+            _files.Adopt(received);
         if (!IsWanted(id))
             return Contains(id) ? new SnapshotReceipt(totalBytes, true) : default;
+        SnapshotWriter? abandoned = null;
         if (_reception is not { } reception || !reception.IsFor(id, totalBytes))
         {
             if (offset != 0)
                 return default;
-            await StopReceivingAsync();
+            abandoned = _reception?.Writer;
             var files = SnapshotChain.ReadHead(data.Span, id, totalBytes);
             _reception = reception = new SnapshotReceiver(id, totalBytes, files);
             reception.Skip(Find);
         }
 
-        if (!reception.Expects(offset, data.Length))
-            return new SnapshotReceipt(reception.NextOffset, false);
+        bool isStored;
         reception.IsStoring = true;
-        reception.Room ??= room;
-        var isStored = reception.Room is null
-            ? await StoreAsync(reception, data)
-            : await StoreWithinAsync(reception.Room, reception, totalBytes, data);
-        reception.IsStoring = false;
+        try
+        {
+            if (abandoned is not null)
+                await abandoned.DiscardAsync();
+            await RequireRoomAsync(totalBytes - reception.NextOffset, keptBytes);
+            if (!reception.Expects(offset, data.Length))
+                return new SnapshotReceipt(reception.NextOffset, false);
+            isStored = await StoreAsync(reception, data);
+        }
+        catch (Exception failure) when (IsLackOfRoom(failure) && !_completing.IsFaulted)
+        {
+            await StopReceivingAsync();
+            throw new DiskFullException(failure.Message);
+        }
+        finally
+        {
+            reception.IsStoring = false;
+        }
+
         if (isStored && !reception.IsComplete)
             return new SnapshotReceipt(reception.NextOffset, false);
         // If the pieces do not fit together, for example because two senders had different snapshots, start over.
@@ -157,7 +195,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     public async ValueTask<SnapshotChunk> ReadAsync(NodeId reader, SnapshotId id, long offset)
     {
         var file = _readers.Find(reader, id)
-            ?? (reader == NodeId.None ? _files.Find(file => file.Id == id && file.IsFull) ?? NewestFull
+            ?? (reader == NodeId.None ? (Find(id) is { IsFull: true } full ? full : NewestFull)
                 : Find(id) ?? Newest)
             ?? throw new InvariantViolationException("snapshot", "asked for a piece, but none is stored");
         var chain = new SnapshotChain(file);
@@ -187,10 +225,19 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             await StopReceivingAsync();
         while (Obsolete() is { } obsolete)
         {
-            _files.Remove(obsolete);
             obsolete.Dispose();
-            await disk.DeleteAsync(obsolete.Name);
+            await _account.FreeAsync(_files.DeleteAsync(obsolete, disk));
         }
+    }
+
+    /// <summary>Deletes the files that only a client, a follower or a reception needs. Those must begin again.</summary>
+    public async ValueTask DeleteSpareAsync(SpareFiles files)
+    {
+        if (files is SpareFiles.Backups or SpareFiles.Transfers)
+            _readers.Forget(reader => files == SpareFiles.Transfers || reader == NodeId.None);
+        if (files == SpareFiles.Receptions && _reception is { IsStoring: false })
+            await StopReceivingAsync();
+        await DeleteObsoleteAsync();
     }
 
     /// <summary>The current snapshot, to which the durable log refers. Older snapshots are no longer needed.</summary>
@@ -202,22 +249,23 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     {
         if (_needsAllFiles == InForce)
             return null;
-        foreach (var file in _files)
+        foreach (var file in _files.All)
             file.IsNeeded = false;
         Keep(Find(InForce));
-        if (_files.TrueForAll(file => file.IsNeeded))
+        if (_files.All.All(file => file.IsNeeded))
             _needsAllFiles = InForce;
         Keep(_reception?.Last);
+        Keep(_reception?.Writer is { } completing ? Find(completing.Id) : null);
         foreach (var file in _readers.Files)
             Keep(file);
-        foreach (var file in _files)
+        foreach (var file in _files.All)
         {
-            if (file.Id.Index > InForce.Index)
+            if (file.Id.Index > InForce.Index && !file.IsProvisional)
                 Keep(file);
         }
 
         // The newest goes first. A reception may begin between two deletions, and builds on any file that is left.
-        return _files.Where(file => !file.IsNeeded).MaxBy(file => file.Id.Index);
+        return _files.All.Where(file => !file.IsNeeded).MaxBy(file => file.Id.Index);
 
         static void Keep(SnapshotFile? file)
         {
@@ -233,27 +281,21 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         ? isFull && !file.IsFull && id.Index >= InForce.Index
         : id.Index > InForce.Index;
 
-    private Task<SnapshotWriter> CreateAsync(SnapshotId id, SnapshotFile? since) => SnapshotWriter.CreateAsync(
-        disk,
-        $"{SnapshotHeader.FileName(log.Id, id)}.{++_temporaryFiles}{TemporaryFiles.Suffix}",
-        log.Id,
-        id,
-        options.SnapshotChunkBytes,
-        since,
-        options.Sizes);
+    private Task<SnapshotWriter> CreateAsync(SnapshotId id, SnapshotFile? since, DiskUse use)
+    {
+        var name = $"{SnapshotHeader.FileName(log.Id, id)}.{++_temporaryFiles}{TemporaryFiles.Suffix}";
+        return SnapshotWriter.CreateAsync(
+            _account.Limit(disk, use), name, log.Id, id, options.SnapshotChunkBytes, since, options.Sizes);
+    }
 
     /// <returns>The length of the content; <see langword="null"/> if the snapshot is no longer wanted.</returns>
-    private async ValueTask<long?> WriteAsync(
-        SnapshotWriter writer, ISnapshotCut cut, Func<Task> takeTurn, DiskRoom? room)
+    private async ValueTask<long?> WriteAsync(SnapshotWriter writer, ISnapshotCut cut, Func<Task> takeTurn)
     {
         var piece = new ArrayBufferWriter<byte>();
         for (var more = true; more;)
         {
             piece.ResetWrittenCount();
             more = cut.WriteNext(piece);
-            if (room is not null)
-                await room.RequireAsync(
-                    FileBytesFor(writer.Length + piece.WrittenCount), writer.Length - writer.UnflushedBytes);
             await writer.WriteAsync(piece.WrittenMemory);
             await takeTurn();
             if (!IsWanted(writer.Id, isFull: writer.Base is null))
@@ -265,23 +307,13 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         return bytes;
     }
 
-    private long FileBytesFor(long bytes) => SnapshotHeader.FileBytesFor(bytes, options.SnapshotChunkBytes);
+    private bool IsLackOfRoom(Exception failure) => _account.IsOfNode && DiskFullException.IsCauseOf(failure);
 
-    /// <summary>Like <see cref="StoreAsync"/>, but gives the reception up if the rest of it has no room.</summary>
-    private async ValueTask<bool> StoreWithinAsync(
-        DiskRoom room, SnapshotReceiver reception, long totalBytes, ReadOnlyMemory<byte> data)
+    private ValueTask RequireRoomAsync(long streamBytes, long keptBytes)
     {
-        var flushedBytes = reception.NextOffset - (reception.Writer?.UnflushedBytes ?? 0);
-        try
-        {
-            await room.RequireAsync(FileBytesFor(totalBytes), flushedBytes);
-            return await StoreAsync(reception, data);
-        }
-        catch (Exception failure) when (DiskFullException.IsCauseOf(failure) && !_completing.IsFaulted)
-        {
-            await StopReceivingAsync();
-            throw new DiskFullException(failure.Message);
-        }
+        var contentBytes = Math.Min(streamBytes, DiskBalance.Unknown);
+        var fileBytes = SnapshotHeader.FileBytesFor(contentBytes, options.SnapshotChunkBytes);
+        return _account.IsOfNode ? _account.RequireRoomAsync(DiskUse.Reception, fileBytes + keptBytes) : default;
     }
 
     /// <returns>Whether the piece fits to the others.</returns>
@@ -289,15 +321,14 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     {
         if (!reception.Fits(data.Length))
             return false;
-        reception.Writer ??= await CreateAsync(reception.FileId, reception.Last);
+        reception.Writer ??= await CreateAsync(reception.FileId, reception.Last, DiskUse.Reception);
         await reception.Writer.WriteAsync(data);
         if (!reception.IsFileComplete)
             return true;
         if (!reception.IsFileIntact)
             return false;
-        if (reception.Room is not null)
-            await reception.Writer.SealAsync();
-        reception.Continue(await CompleteAsync(reception.Writer));
+        await reception.Writer.SealAsync();
+        reception.Continue(await CompleteAsync(reception.Writer, isProvisional: reception.FileId != reception.Id));
         return true;
     }
 
@@ -305,7 +336,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     /// Completes one file at a time, because the same snapshot may be received and taken at the same time. The first
     /// one stays, because it may be in use.
     /// </summary>
-    private Task<SnapshotFile> CompleteAsync(SnapshotWriter writer)
+    private Task<SnapshotFile> CompleteAsync(SnapshotWriter writer, bool isProvisional)
     {
         var completion = CompleteNextAsync(_completing);
         _completing = completion;
@@ -316,12 +347,15 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             await before;
             if (Find(writer.Id) is { } same && (same.IsFull || writer.Base is not null))
             {
+                if (!isProvisional)
+                    _files.Adopt(same);
                 await writer.DiscardAsync();
                 return same;
             }
 
             var file = await writer.CompleteAsync(
                 SnapshotHeader.FileName(log.Id, writer.Id, isChanges: writer.Base is not null));
+            file.IsProvisional = isProvisional && file.Id != _ownId;
             Add(file);
             return file;
         }
@@ -332,9 +366,6 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         _files.Add(file);
         _needsAllFiles = null;
         _readers.Added();
-        // The whole state comes after the changes that lead to the same state.
-        if (Newest is null || file.Id.Index >= Newest.Id.Index)
-            Newest = file;
     }
 
     private async ValueTask StopReceivingAsync()
@@ -345,16 +376,5 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             await writer.DiscardAsync();
     }
 
-    /// <summary>Finds a snapshot. If there are two files, it chooses the whole state.</summary>
-    private SnapshotFile? Find(SnapshotId id)
-    {
-        SnapshotFile? found = null;
-        foreach (var file in _files)
-        {
-            if (file.Id == id && (found is null || file.IsFull))
-                found = file;
-        }
-
-        return found;
-    }
+    private SnapshotFile? Find(SnapshotId id) => _files.Find(id);
 }

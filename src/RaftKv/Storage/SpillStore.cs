@@ -7,9 +7,13 @@ namespace RaftKv.Storage;
 internal sealed class SpillStore(IDisk disk, GroupId group, Sizes sizes)
 {
     private readonly List<SpillFile> _files = [];
+    private readonly List<string> _undeleted = [];
 
     /// <summary>The length of all files.</summary>
     public long Bytes => _files.Sum(file => file.Bytes);
+
+    /// <summary>Whether a deletion has failed.</summary>
+    public bool HasUndeleted => _undeleted.Count > 0;
 
     /// <summary>Adds the entries after the last one.</summary>
     /// <param name="entries">The entries of one record.</param>
@@ -20,6 +24,7 @@ internal sealed class SpillStore(IDisk disk, GroupId group, Sizes sizes)
         {
             await FlushAsync();
             var name = SpillFile.NameFor(group, entries[0]);
+            _undeleted.Remove(name);
             _files.Add(new SpillFile(await disk.OpenAsync(name), name));
         }
 
@@ -60,7 +65,28 @@ internal sealed class SpillStore(IDisk disk, GroupId group, Sizes sizes)
             var file = _files[0];
             _files.RemoveAt(0);
             file.Dispose();
-            await disk.DeleteAsync(file.Name);
+            await TryDeleteAsync(file.Name);
+        }
+    }
+
+    /// <summary>Deletes the files whose deletion has failed. Nobody reads them, so that was no fault.</summary>
+    public async Task RetryDeletionsAsync()
+    {
+        var names = _undeleted.ToArray();
+        _undeleted.Clear();
+        foreach (var name in names)
+            await TryDeleteAsync(name);
+    }
+
+    private async Task TryDeleteAsync(string name)
+    {
+        try
+        {
+            await disk.DeleteAsync(name);
+        }
+        catch (IOException failure) when (!LostFileException.IsCauseOf(failure))
+        {
+            _undeleted.Add(name);
         }
     }
 }

@@ -7,7 +7,7 @@ public sealed record StorageOptions
 {
     /// <summary>
     /// The size of a log segment in bytes, at least 4,096. A new segment is filled with zeros. A batch that does not
-    /// fit gets a segment of its own size.
+    /// fit gets a segment of its own size. On a disk that is nearly full, segments are shorter.
     /// </summary>
     public int SegmentBytes { get; init; } = 16 << 20;
 
@@ -24,6 +24,9 @@ public sealed record StorageOptions
 
     /// <summary>Lets a store's node keep its old segments and snapshots; <see langword="null"/>: none.</summary>
     internal HistoryOptions? History { get; init; }
+
+    /// <summary>The account of a running node's disk; <see langword="null"/>: a full disk is a failure.</summary>
+    internal DiskAccount? Account { get; init; }
 
     /// <summary>Gets the description of a torn write that is about to be cut off.</summary>
     internal Action<string>? TailCut { get; init; }

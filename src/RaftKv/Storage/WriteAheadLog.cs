@@ -16,6 +16,12 @@ internal sealed class WriteAheadLog
     private readonly StorageIdentity _identity;
     private readonly SegmentList _segments;
     private readonly SortedDictionary<GroupId, GroupLog> _groups = [];
+    private readonly BlankSegments _blanks;
+
+    /// <summary>The lengths of the segments that this process has begun or continued.</summary>
+    private readonly Dictionary<long, long> _lengths = [];
+    private long _bytes;
+    private long _unwrittenBytes;
     private SegmentWriter _tail;
     private Batch _filling;
     // The batch that is being flushed, or was flushed last. It is reused.
@@ -24,8 +30,9 @@ internal sealed class WriteAheadLog
     private bool _isFlushPlanned;
     private long _lastBatch;
     private uint _lastChecksum;
-    private Task<BlankSegment>? _next;
-    private int _blanks;
+
+    // The result is null if the blank has found no room. The roll then tries a shorter one.
+    private Task<BlankSegment?>? _next;
 
     // After a roll has had to wait for its blank, each blank is begun as early as possible.
     private bool _hasWaitedForBlank;
@@ -40,7 +47,19 @@ internal sealed class WriteAheadLog
         _flushed = new Batch(options.Sizes.UnflushedBytes);
         foreach (var (id, replay) in recovery.Groups)
             _groups.Add(id, replay.Log);
+        Account = options.Account ?? new DiskAccount(options.SegmentBytes);
+        _blanks = new BlankSegments(disk, options, Account);
+        _lengths[_segments.Newest] = tail.Length;
+        _bytes = ((_segments.Count - 1L) * options.SegmentBytes) + tail.Length;
+        WrittenBytes = _bytes - tail.UnusedBytes;
+        Account.Log = DescribeFiles;
     }
+
+    /// <summary>The account of the disk.</summary>
+    public DiskAccount Account { get; }
+
+    /// <summary>The bytes that the log had at the start, and all that it has used since.</summary>
+    public long WrittenBytes { get; private set; }
 
     /// <summary>The first failure of a flush. After that, the content of the disk is unknown.</summary>
     public IOException? Failure { get; private set; }
@@ -52,7 +71,7 @@ internal sealed class WriteAheadLog
     public bool NeedsMaintenance => _segments.HasObsolete || NeedsBlank;
 
     /// <summary>Whether <see cref="PrepareSegmentAsync"/> has work to do.</summary>
-    public bool NeedsBlank => (_tail.IsHalfFull || _hasWaitedForBlank) && _next is null;
+    public bool NeedsBlank => (_tail.IsHalfFull || _hasWaitedForBlank) && _next is null && _blanks.FitWhole;
 
     /// <summary>Opens the log in these segments, or creates a new log if there are none.</summary>
     /// <returns>The log and the groups that it contains.</returns>
@@ -134,7 +153,7 @@ internal sealed class WriteAheadLog
         if (!NeedsBlank)
             return;
         AskIdleGroupsToMove();
-        _next = CreateBlankAsync(Length(_options, _groups.Count, 0));
+        _next = _blanks.TryCreateAsync(Length(_options, _groups.Count, 0));
         await _next;
     }
 
@@ -163,8 +182,11 @@ internal sealed class WriteAheadLog
             group.Flushing();
         try
         {
+            _unwrittenBytes = batch.Bytes;
             if (!_tail.Fits(batch.Bytes))
                 await RollAsync(batch.Bytes);
+            WrittenBytes += _unwrittenBytes;
+            _unwrittenBytes = 0;
             _lastChecksum = _tail.Append(batch, ++_lastBatch, _lastChecksum);
             await _tail.FlushAsync();
         }
@@ -184,23 +206,36 @@ internal sealed class WriteAheadLog
     {
         (GroupId, LogSummary)[] groups =
             [.. _groups.Values.Where(group => group.Exists).Select(group => (group.Id, group.Durable))];
-        var length = Length(_options, groups.Length, batchBytes);
+        var leastBytes = LeastLength(groups.Length, batchBytes);
         _hasWaitedForBlank |= _next is { IsCompleted: false };
-        var prepared = _next is null ? null : await _next;
-        var blank = prepared?.Length >= length ? prepared : await CreateBlankAsync(length);
-        if (blank == prepared)
+        var preparing = _next;
+        var prepared = preparing is null ? null : await preparing;
+        // A blank that is too short for this batch serves the next roll.
+        if (preparing is not null && !(prepared?.Length < leastBytes))
             _next = null;
+        if (prepared is null && !_blanks.FitWhole)
+            AskIdleGroupsToMove();
+        var blank = prepared?.Length >= leastBytes ? prepared : await _blanks.CreateAsync(leastBytes);
         var header = new SegmentHeader(_segments.Newest + 1, blank.Length, _lastBatch, _lastChecksum, groups);
         Moments.Reach(Moment.SegmentRolls);
         var tail = await blank.BeginAsync(header, _identity);
         await _tail.CloseAsync(_lastBatch, _lastChecksum);
         _tail.Dispose();
+        WrittenBytes += _tail.UnusedBytes + tail.Length - tail.UnusedBytes;
         _tail = tail;
         _segments.Add(header.Sequence);
+        _lengths[header.Sequence] = tail.Length;
+        _bytes += tail.Length;
     }
 
-    private Task<BlankSegment> CreateBlankAsync(long length) => BlankSegment.CreateAsync(
-        _disk, $"{BlankSegment.Prefix}.{++_blanks}{TemporaryFiles.Suffix}", length, _options.Sizes.UnflushedBytes);
+    private LogFiles DescribeFiles()
+    {
+        var blankBytes = _next is { IsCompletedSuccessfully: true } ? _next.Result?.Length ?? 0
+            : _next is null ? 0
+            : _options.SegmentBytes;
+        var waitingBytes = _unwrittenBytes + (_filling.IsEmpty ? 0 : _filling.Bytes);
+        return new LogFiles(_bytes + blankBytes, _tail.UnusedBytes + blankBytes - waitingBytes);
+    }
 
     /// <remarks>
     /// Deletes the oldest segment first and makes each deletion durable before the next. So a power loss cannot leave a
@@ -210,12 +245,16 @@ internal sealed class WriteAheadLog
     {
         while (_segments.TryTakeObsolete(out var sequence))
         {
-            await _disk.DeleteAsync(SegmentHeader.FileName(sequence));
+            await Account.FreeAsync(_disk.DeleteAsync(SegmentHeader.FileName(sequence)));
+            _bytes -= _lengths.Remove(sequence, out var length) ? length : _options.SegmentBytes;
             Moments.Reach(Moment.SegmentDeleted);
             await _disk.FlushDirectoryAsync();
         }
     }
 
-    private static long Length(StorageOptions options, int groups, long batchBytes) => BatchHeader.Align(
-        Math.Max(options.SegmentBytes, SegmentHeader.BytesOf(groups) + batchBytes + Batch.ClosingBytes));
+    private static long Length(StorageOptions options, int groups, long batchBytes) =>
+        BatchHeader.Align(Math.Max(options.SegmentBytes, LeastLength(groups, batchBytes)));
+
+    private static long LeastLength(int groups, long batchBytes) =>
+        SegmentHeader.BytesOf(groups) + batchBytes + Batch.ClosingBytes;
 }

@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 namespace RaftKv.Wire;
 
 /// <summary>The part of a <see cref="NodeReport"/> about the disk.</summary>
-/// <param name="SurplusBytes">The space beyond what the next full snapshots and the log need. It may be negative.</param>
+/// <param name="SurplusBytes">The space beyond what the next full snapshots and the log need, or its lack.</param>
 /// <param name="Shortage">Whether space is missing, and for how long.</param>
 internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
 {
@@ -12,6 +12,9 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
 
     /// <summary>The groups in which the node has no room for the snapshot that the leader sends.</summary>
     public IReadOnlyList<GroupId> WaitingGroups { get; init; } = [];
+
+    /// <summary>The length of the longest snapshot that the node could receive.</summary>
+    public long RoomBytes { get; init; }
 }
 
 /// <summary>How a node lacks the space for its next full snapshots. The numbers are part of the protocol.</summary>

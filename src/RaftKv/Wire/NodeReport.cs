@@ -59,6 +59,7 @@ internal sealed record NodeReport
     private static DiskReport Read(Protocol.DiskReport disk) =>
         new(Math.Clamp(disk.SurplusBytes, -MostBytes, MostBytes), (DiskShortage)disk.Shortage)
         {
+            RoomBytes = SizeOf(disk.RoomBytes),
             GroupsWithSpace = [.. disk.GroupsWithSpace.Select(group => new GroupId(group))],
             WaitingGroups = [.. disk.WaitingGroups.Select(group => new GroupId(group))],
         };
@@ -69,6 +70,7 @@ internal sealed record NodeReport
     private static Protocol.DiskReport ToProtocol(DiskReport disk) => new()
     {
         SurplusBytes = disk.SurplusBytes,
+        RoomBytes = disk.RoomBytes,
         Shortage = (int)disk.Shortage,
         GroupsWithSpace = { disk.GroupsWithSpace.Select(group => group.Value) },
         WaitingGroups = { disk.WaitingGroups.Select(group => group.Value) },

@@ -204,6 +204,8 @@ internal static class ReplyCodec
             Servers = connections.Servers,
             BufferedBytes = connections.BufferedBytes,
         },
+        Disk = DiskSpaceCodec.ToProtocol(server.Disk),
+        LogDisk = DiskSpaceCodec.ToProtocol(server.LogDisk),
         DiskDelayMs = (long)server.DiskDelay.TotalMilliseconds,
         Followers = { server.Followers.Select(FollowerStatusCodec.ToProtocol) },
         Refused =
@@ -258,6 +260,8 @@ internal static class ReplyCodec
             Connections = message.Connections is not { } connections
                 ? null
                 : new ServerConnections(connections.Clients, connections.Servers, connections.BufferedBytes),
+            Disk = DiskSpaceCodec.Read(message.Disk),
+            LogDisk = DiskSpaceCodec.Read(message.LogDisk),
             DiskDelay = TimeSpan.FromMilliseconds(Math.Clamp(message.DiskDelayMs, 0, int.MaxValue)),
             Followers = [.. message.Followers.Select(FollowerStatusCodec.Read)],
             Refused =

@@ -1,4 +1,5 @@
 using System.Text.Json.Serialization;
+using RaftKv.Consensus;
 
 namespace RaftKv.Node.Commands;
 
@@ -54,6 +55,12 @@ internal sealed record StatusDocument(
         public long? StoreBytes { get; init; }
 
         public long? MaxStoreBytes { get; init; }
+
+        public DiskSpace? Disk { get; init; }
+
+        /// <summary>The disk of the log. A node whose log is on the disk of its data lacks this field.</summary>
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+        public DiskSpace? LogDisk { get; init; }
 
         public IReadOnlyList<string> Faults { get; init; } = [];
 

@@ -18,6 +18,10 @@ internal static class StatusRemarks
                 + $"{Progress(server.StartBytesRead, server.StartBytes)} of its data";
         if (ClusterStatus.HasStuckDisk(server))
             yield return $"{name}: the disk is hanging; a write has been waiting for {Seconds(server.DiskDelay)} s";
+        if (server.Disk is { } disk)
+            yield return $"{name}: {Space("the disk", disk)}";
+        if (server.LogDisk is { } logDisk)
+            yield return $"{name}: {Space("the disk of the log", logDisk)}";
         // Followers hold the same state, and the leader's quota is in force. But each node has other shards.
         if ((isLeader || hasShards) && server.MaxStoreBytes != 0)
             yield return $"{name}: {Quota(server, hasShards)}";
@@ -52,6 +56,14 @@ internal static class StatusRemarks
         var (unit, name) = server.MaxStoreBytes >= 1 << 20 ? (1 << 20, "MiB") : (1 << 10, "KiB");
         return $"{subject} {server.StoreBytes / unit} of {server.MaxStoreBytes / unit} {name} "
             + $"({percent} % of the quota){advice}";
+    }
+
+    private static string Space(string subject, DiskSpace disk)
+    {
+        var figures = $"{subject} has {DiskSpace.Text(disk.FreeBytes)} free; the node needs "
+            + $"{DiskSpace.Text(disk.NeededBytes)}, and can reclaim {DiskSpace.Text(disk.ReclaimableBytes)}";
+        var isTight = disk.FreeBytes + disk.ReclaimableBytes < 2 * disk.NeededBytes;
+        return isTight ? $"{figures}; enlarge the disk, or delete keys" : figures;
     }
 
     private static string Seconds(TimeSpan time) => time.TotalSeconds.ToString("F1", CultureInfo.InvariantCulture);

@@ -108,6 +108,8 @@ internal sealed class StatusReport : StoreStatus
             ClassVersion = server.ClassVersion > 0 ? server.ClassVersion : null,
             StoreBytes = server.StoreBytes,
             MaxStoreBytes = server.MaxStoreBytes,
+            Disk = server.Disk,
+            LogDisk = server.LogDisk,
             Faults = server.Faults,
             Warnings = server.Warnings,
         };

@@ -26,8 +26,9 @@ internal sealed class SnapshotPace(Machine machine, KvServer server)
         if (machine.Node?.Options.Replica is not { } options)
             return;
         var replica = server.Replica;
-        // A class keeps its log for a replay, and a server that has lost its files writes nothing.
-        var mayWait = replica.Snapshots.IsSaving || replica.Owner.KeepsLog || replica.Raft.IsWithdrawn;
+        // A class keeps its log for a replay, and a server without its files or without room writes nothing.
+        var mayWait = replica.Snapshots.IsSaving || replica.Owner.KeepsLog || replica.Raft.IsWithdrawn
+            || replica.Disk.Wait is not null;
         if (mayWait || replica.Snapshots.LastCut != _lastCut)
         {
             _lastCut = replica.Snapshots.LastCut;

@@ -39,6 +39,9 @@ internal sealed class KvEntry
     /// <summary>The quota adds this for each entry of a store with history.</summary>
     public const int MetadataBytes = 40;
 
+    /// <summary>The bytes that count for a key, but that no snapshot has: there, its numbers take about 16.</summary>
+    public const int UnsavedBytes = OverheadBytes + MetadataBytes - 16;
+
     /// <summary>The memory that the objects of an entry really take, without the bytes of its key and value.</summary>
     public const int ObjectsBytes = 136;
 

@@ -11,6 +11,9 @@ namespace RaftKv.KeyValue;
 /// <param name="Limit">The limit that was exceeded; 0 if there is none.</param>
 public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 0)
 {
+    /// <summary>Marks an <see cref="Actual"/> as the id of a node with a full disk. No size has this bit.</summary>
+    private const ulong FullDisk = 1UL << 63;
+
     /// <summary>
     /// The refusal of a write for which the leader has found no space. Clients of every release know it by these
     /// numbers.
@@ -31,8 +34,13 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
             $"session {Actual:x16} has ended: it was idle and expired, or another client replaced it"),
         KvReason.Acknowledged => Text(
             $"the client has already acknowledged the response to request {Actual}; the first open request is {Limit}"),
+        KvReason.StoreFull or KvReason.NoSpace when Actual >= FullDisk => Text(
+            $"the store is full: the disk of node {Actual - FullDisk} has no room for more data beside its next ")
+            + "snapshot; enlarge the disks, or delete keys and compact"
+            + (Reason == KvReason.NoSpace ? ", then run `etcdctl alarm disarm`" : ""),
         KvReason.StoreFull when Limit == OlderRefusals.OutOfSpaceQuota =>
-            "the store is full: keys and history have reached the quota or filled the memory; delete keys and compact",
+            "the store is full: keys and history have reached the quota or filled the memory or the disk; delete keys "
+            + "and compact",
         KvReason.StoreFull => Text(
             $"the store is full: keys, values and sessions would take {Actual} bytes of memory; the quota is {Limit}")
             + "; delete keys, or ask `raftkv client status` whether to raise MaxStoreMegabytes or to add memory",
@@ -47,7 +55,7 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         KvReason.Sharded => "the store has shards; this client is too old for it",
         KvReason.PermissionDenied => Text($"permission denied: lease {Actual:x} has keys of other users"),
         KvReason.NoSpace => "the alarm NOSPACE is raised, because keys and history have reached the quota or "
-            + "filled a member's memory; delete keys and compact, then run `etcdctl alarm disarm`",
+            + "filled a member's memory or disk; delete keys and compact, then run `etcdctl alarm disarm`",
         KvReason.Corrupt => "the alarm CORRUPT is raised; replace the damaged member, then run `etcdctl alarm disarm`",
         KvReason.TooManyAlarms => Text($"there would be {Actual} alarms; the limit is {Limit}"),
         // Older followers recognise the following reasons by their wording, see OlderRefusals.
@@ -64,6 +72,10 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         KvReason.LearnerSilent => Text($"node {Actual} has not answered for {Limit / 1000.0:0.0} s"),
         _ => Text($"reason {(byte)Reason} ({Actual}, {Limit})"),
     };
+
+    /// <summary>Adds the node whose disk is full, if this refuses a write for lack of space.</summary>
+    internal KvRefusal ForDiskOf(int node) =>
+        Reason is KvReason.StoreFull or KvReason.NoSpace ? this with { Actual = FullDisk + (uint)node } : this;
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 

@@ -42,14 +42,12 @@ internal sealed class MovableBytes
         _start = start;
         try
         {
-            if (evictsOthers || space.Memory.HasSpaceFor(bytes.Length))
+            if (evictsOthers || space.Memory.HasSpaceFor(bytes.Length) || !TryWriteFile(bytes))
                 Enter(bytes);
-            else
-                WriteFile(bytes);
         }
         catch (IOException)
         {
-            // Nobody gets this object, and the node survives a full disk during an optional snapshot.
+            // Nobody gets this object.
             Drop();
             throw;
         }
@@ -128,11 +126,13 @@ internal sealed class MovableBytes
     }
 
     /// <summary>Frees the memory. Writes the bytes to the file if they are not there yet.</summary>
-    public void MoveToDisk()
+    /// <returns>False if the disk is full, so the bytes stay.</returns>
+    public bool TryMoveToDisk()
     {
-        if (_extent is null)
-            WriteFile(_bytes!);
+        if (_extent is null && !TryWriteFile(_bytes!))
+            return false;
         Leave();
+        return true;
     }
 
     /// <summary>Stops counting the bytes if their store is closed. The collector frees them with the store.</summary>
@@ -163,13 +163,25 @@ internal sealed class MovableBytes
         _node = null;
     }
 
-    private void WriteFile(byte[] buffer)
+    private bool TryWriteFile(byte[] buffer)
     {
-        if (_space.IsClosed || _space.Memory.Discards)
-            return;
+        var memory = _space.Memory;
+        if (_space.IsClosed || memory.Discards)
+            return true;
+        if (memory.IsDiskFull)
+            return false;
         var bytes = buffer.AsSpan(_start, _length);
         _checksum = XxHash3.HashToUInt64(bytes);
-        _extent = _space.Write(bytes);
+        try
+        {
+            _extent = _space.Write(bytes);
+        }
+        catch (IOException failure) when (memory.Evictors.Count > 0 && memory.IsLackOfRoom(failure))
+        {
+            memory.IsDiskFull = true;
+        }
+
+        return !memory.IsDiskFull;
     }
 
     private byte[] ReadFile()

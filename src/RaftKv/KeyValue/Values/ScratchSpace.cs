@@ -55,7 +55,7 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
         }
         catch (IOException)
         {
-            // The node survives a full disk during an optional snapshot.
+            // The node survives a full disk.
             Free(extent, bytes.Length);
             throw;
         }

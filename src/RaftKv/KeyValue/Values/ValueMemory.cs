@@ -30,6 +30,9 @@ public sealed class ValueMemory(
     // In the order in which they move, except that a value that was read since gets a second chance.
     private readonly LinkedList<MovableBytes> _inMemory = [];
 
+    // The values that should have moved, but have found the disk full.
+    private readonly LinkedList<MovableBytes> _unwritten = [];
+
     // Values from here on may belong to a closed store.
     private LinkedListNode<MovableBytes>? _unchecked;
 
@@ -54,7 +57,16 @@ public sealed class ValueMemory(
     internal List<Action> Evictors { get; } = [];
 
     /// <summary>Whether the values take memory that other uses need, or may belong to a closed store.</summary>
-    internal bool NeedsEvictor => Bytes > Account.ValueCapacityBytes || _unchecked is not null;
+    internal bool NeedsEvictor => (Bytes > Account.ValueCapacityBytes && _inMemory.Count > 0) || _unchecked is not null;
+
+    /// <summary>Says whether a failure is only a full disk. A running store then keeps the value in memory.</summary>
+    internal Func<IOException, bool> IsLackOfRoom { get; set; } = static _ => false;
+
+    /// <summary>Whether a write has found the disk full, so that none is tried before <see cref="Retry"/>.</summary>
+    internal bool IsDiskFull { get; set; }
+
+    /// <summary>Whether the values without room on the disk take so much memory that no store may grow.</summary>
+    internal bool IsOverflowing => IsDiskFull && Bytes - CapacityBytes > Account.Policy.UnwrittenValueBytes;
 
     private long CapacityBytes => Math.Min(maxBytes, Account.ValueCapacityBytes);
 
@@ -102,18 +114,29 @@ public sealed class ValueMemory(
                 Unlink(next);
                 _inMemory.AddLast(next);
             }
-            else
+            else if (!next.Value.TryMoveToDisk())
             {
-                next.Value.MoveToDisk();
+                Unlink(next);
+                _unwritten.AddLast(next);
             }
         }
 
-        return Bytes <= capacity;
+        return Bytes <= capacity || _inMemory.Count == 0;
+    }
+
+    /// <summary>Tries again to move the values that have found the disk full.</summary>
+    internal void Retry()
+    {
+        if (!IsDiskFull)
+            return;
+        QueueUnwritten();
+        EvictFor();
     }
 
     /// <summary>Lets go of the values of closed stores, which would otherwise stay until the memory is full.</summary>
     internal void ReleaseClosed()
     {
+        QueueUnwritten();
         _unchecked = _inMemory.First;
         ContinueReleasing(Evictors.Count == 0 ? int.MaxValue : Sizes.SliceWork);
         if (_unchecked is not null)
@@ -142,6 +165,16 @@ public sealed class ValueMemory(
     {
         if (node == _unchecked)
             _unchecked = node.Next;
-        _inMemory.Remove(node);
+        node.List!.Remove(node);
+    }
+
+    private void QueueUnwritten()
+    {
+        IsDiskFull = false;
+        while (_unwritten.Last is { } last)
+        {
+            _unwritten.RemoveLast();
+            _inMemory.AddFirst(last);
+        }
     }
 }

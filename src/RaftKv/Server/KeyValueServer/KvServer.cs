@@ -22,6 +22,7 @@ public sealed class KvServer : IDisposable
     private readonly RequestsInProgress _requests;
     private readonly LeaderMaintenance _maintenance;
     private readonly HistoryCleaner _cleaner;
+    private readonly TightDiskCleaner _tightDisk;
     private readonly FullStoreMonitor _fullness;
     private readonly StoreOwner _owner;
     private bool _isAlone;
@@ -65,7 +66,8 @@ public sealed class KvServer : IDisposable
         var lag = new ApplyLagMonitor(replica, channels, time, () => Class is { Leader.BeginsVersion: true });
         var stamper = new CommandStamper(raft, machine, upgrades, time, StampForClass);
         var space = new SpaceGuard(replica, machine, Memory, warnings, Versions, Settings);
-        var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, refusals);
+        var disks = new DiskGuard(raft, machine, node.Reports.Disk.Voters, node.Files.Account, Settings);
+        var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, disks, refusals);
         var window = new LinkWindow(raft);
         var room = new LogRoom(replica, window);
         Queue = new WriteQueue(node, replica, window, room);
@@ -74,7 +76,7 @@ public sealed class KvServer : IDisposable
         _requests = new RequestsInProgress(_proposer.ProposeAsync);
 
         // Maintenance, and the class that builds on it
-        var retention = new HistoryRetention(options, machine, Memory, Settings, time);
+        var retention = new HistoryRetention(options, machine, Memory, disks, Settings, time);
         var comparison = new StateComparison(
             replica, channels, upgrades, _proposer, time, options.CompareStatesEvery,
             node.Platform.Logging.CreateLogger("RaftKv.Replica"));
@@ -90,6 +92,7 @@ public sealed class KvServer : IDisposable
         Removal = group == GroupId.First ? new RemovalCheck(replica, channels, time) : null;
         Disk = new DiskReclaimer(replica, machine, Reads, time);
         _cleaner = new HistoryCleaner(replica, machine, Disk);
+        _tightDisk = new TightDiskCleaner(replica, machine, node.Reports.Disk, disks, _maintenance, Disk);
 
         // The ways in: for clients, and for the replica
         var check = new CommandCheck(machine, upgrades, Settings, () => node.Access);
@@ -315,6 +318,7 @@ public sealed class KvServer : IDisposable
         _fullness.Dispose();
         Capacity.Dispose();
         Disk.Dispose();
+        _tightDisk.Dispose();
         Removal?.Dispose();
         Evictor?.Dispose();
         Replica.Dispose();
@@ -341,6 +345,7 @@ public sealed class KvServer : IDisposable
         Class?.Start(Node.Health);
         Disk.MeasureSnapshot();
         _cleaner.Schedule();
+        _tightDisk.Start();
         if (Group == GroupId.First)
             Node.Health.Alarms = () => StateMachine.Alarms.Raised;
         ServeAs(Group);

@@ -62,6 +62,7 @@ public sealed class KvServerMeter : IDisposable
         AddLog();
         AddClients();
         AddMemory();
+        AddDisks();
         if (server.StateMachine.State.Class.Code is { } code)
             AddMethods(code);
         if (server.Class is { } hosted)
@@ -285,6 +286,29 @@ public sealed class KvServerMeter : IDisposable
         Gauge(
             "raftkv_memory_limit_bytes", "Memory that the node's heap may take; 0: no limit.",
             () => account.LimitBytes, "By");
+    }
+
+    private void AddDisks()
+    {
+        var monitor = _server.Node.Reports.Disk;
+        Add("raftkv_disk_free_bytes", "Free space on the disk.", disk => disk.FreeBytes);
+        Add(
+            "raftkv_disk_needed_bytes", "Space that the next full snapshots and the log's reserve need.",
+            disk => disk.NeededBytes);
+        Add(
+            "raftkv_disk_reclaimable_bytes", "Space that the node frees by itself when it needs to.",
+            disk => disk.ReclaimableBytes);
+
+        void Add(string name, string description, Func<DiskSpace, long> bytesOf) =>
+            Meter.CreateObservableGauge(name, () => Measure(bytesOf), "By", description);
+
+        IEnumerable<Measurement<long>> Measure(Func<DiskSpace, long> bytesOf)
+        {
+            if (monitor.Data is { } data)
+                yield return Labelled(bytesOf(data), "disk", "data");
+            if (monitor.Log is { } log)
+                yield return Labelled(bytesOf(log), "disk", "log");
+        }
     }
 
     private static Measurement<long> Labelled(long value, string name, string label) =>

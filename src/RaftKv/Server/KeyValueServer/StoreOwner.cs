@@ -22,6 +22,12 @@ internal sealed class StoreOwner(
 
     public bool IsMemoryShort => account.IsShort;
 
+    public long? SnapshotBytes => machine.State.Class.IsUsed
+        ? null
+        : Math.Max(0, machine.StateBytes - ((long)machine.KeyCount * KvEntry.UnsavedBytes));
+
+    public bool IsScratchFull => options.ValueMemory is { IsOverflowing: true };
+
     public bool KeepsLog => hosted is { KeepsLog: true };
 
     public LogIndex LastObsolete => hosted?.LastObsolete ?? LogIndex.Zero;
@@ -31,6 +37,8 @@ internal sealed class StoreOwner(
     public int RecordedProtocol => machine.State.Format.Protocol;
 
     public string? Difference => hosted?.Health.OwnDifference ?? hosted?.Health.SnapshotFault;
+
+    public void RetryScratch() => options.ValueMemory?.Retry();
 
     public void DropState() => machine.Drop();
 

@@ -8,7 +8,8 @@ namespace RaftKv.Server;
 /// leader need not wait for a whole period.
 /// </summary>
 internal sealed class HistoryRetention(
-    KvOptions options, KvStateMachine machine, MemoryGuard memory, LiveSettings settings, TimeProvider time)
+    KvOptions options, KvStateMachine machine, MemoryGuard memory, DiskGuard disks, LiveSettings settings,
+    TimeProvider time)
 {
     /// <summary>The time between two notes. As in etcd, it is a tenth of the period, and at most 6 minutes.</summary>
     private readonly TimeSpan _noteInterval = new(Math.Min(options.KeepHistoryFor.Ticks, TimeSpan.TicksPerHour) / 10);
@@ -26,6 +27,7 @@ internal sealed class HistoryRetention(
         get
         {
             var most = settings.HistoryShareBytes ?? options.MaxHistoryBytes;
+            most = Math.Min(most, disks.HistoryLimitBytes ?? most);
             var revision = most > 0 && (machine.HistoryBytes > most || memory.IsHistoryTooLarge)
                 ? Math.Max(_expired, machine.History.RevisionWithin(Math.Min(most, machine.HistoryBytes) / 4 * 3))
                 : _expired;

@@ -1,5 +1,6 @@
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
+using RaftKv.Storage;
 
 namespace RaftKv.Server;
 
@@ -19,6 +20,7 @@ internal sealed class ValueEvictor(ValueMemory values, IReplicaLoop replica, Tur
     public void Start()
     {
         values.Evictors.Add(Schedule);
+        values.IsLackOfRoom = DiskFullException.IsCauseOf;
         // Watches, connections and requests grow without telling the values, some of them on other threads.
         heap.Measured += Schedule;
     }

@@ -225,6 +225,8 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         {
             Connections = node.Rpc.Accepted.Counts,
             DiskDelay = replica.DiskDelay,
+            Disk = node.Reports.Disk.Data,
+            LogDisk = node.Reports.Disk.Log,
             Faults = [.. node.Health.Faults, .. StallsOf(node)],
             Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,

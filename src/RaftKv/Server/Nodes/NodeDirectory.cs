@@ -38,7 +38,13 @@ internal sealed partial class NodeDirectory : IDisposable
         _guarded = new GuardedDisk(platform.Disk, OnLoss);
         Meter = new MeteredDisk(_guarded);
         _open = new OpenDisk(Meter);
+        Account = new DiskAccount(options.Storage.SegmentBytes, platform);
+        if (platform.Disk is IDiskTenant history)
+            Account.Add(history);
     }
+
+    /// <summary>Decides which files may use the disk.</summary>
+    public DiskAccount Account { get; }
 
     /// <summary>The files. They fail when the node has stopped.</summary>
     public IDisk Disk => _open;
@@ -61,9 +67,14 @@ internal sealed partial class NodeDirectory : IDisposable
         if (firstStart.Configuration is not null && NewStorage.HasLostLog(names))
             throw MissingStorageException.OfLostLog();
         await Meter.MeasureAsync(names);
-        var storage = LoggingCuts(_options.Storage, _platform.Logging) with { Progress = new(_log, _platform.Time) };
+        var storage = LoggingCuts(_options.Storage, _platform.Logging) with
+        {
+            Progress = new(_log, _platform.Time),
+            Account = Account,
+        };
         var owner = new StorageIdentity(_options.ClusterId, _options.Id);
         _storage = await NodeStorage.OpenAsync(_open, storage, owner, firstStart.IsAllowed);
+        await Account.MeasureAsync();
         if (_storage.WasConverted)
             UpgradeLog.Converted(_log);
         _deletionRetries = new DeletionRetries(_storage, _platform.Time, _log, FailReplicas);
@@ -113,6 +124,7 @@ internal sealed partial class NodeDirectory : IDisposable
         _deletionRetries?.Dispose();
         // The node may still be opening its storage. That ends now, too, so that a new node can use the directory.
         _open.Dispose();
+        Account.Close();
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.

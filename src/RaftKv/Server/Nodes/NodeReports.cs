@@ -13,6 +13,7 @@ internal sealed class NodeReports(RaftNode node) : IRpcService, IDisposable
     private readonly Dictionary<NodeId, ReceivedReport> _received = [];
     private ITimer? _timer;
     private bool _hasReported;
+    private bool _isDisposed;
 
     /// <summary>Raised after this node has sent the report of a round.</summary>
     public event Action? RoundEnded;
@@ -22,6 +23,9 @@ internal sealed class NodeReports(RaftNode node) : IRpcService, IDisposable
 
     /// <summary>Adds the limits and the sizes of shards to this node's report.</summary>
     public Func<NodeReport, NodeReport> Complete { get; set; } = static report => report;
+
+    /// <summary>Watches the disk, and gives its part of the report.</summary>
+    public DiskMonitor Disk { get; } = new(node);
 
     /// <summary>The last report of this node.</summary>
     public NodeReport Own { get; private set; } = new();
@@ -37,6 +41,7 @@ internal sealed class NodeReports(RaftNode node) : IRpcService, IDisposable
         Interval = electionTimeout;
         _timer = node.Time.CreateIdleTimer(RunRound);
         _timer.FireIn(Interval);
+        Disk.Start();
     }
 
     /// <summary>The last report of another node, however old; <see langword="null"/> if none has arrived.</summary>
@@ -52,11 +57,30 @@ internal sealed class NodeReports(RaftNode node) : IRpcService, IDisposable
         if (!_received.ContainsKey(sender.From))
             ForgetNodesWithoutLink();
         _received[sender.From] = new ReceivedReport(report, node.Time.GetTimestamp());
+        Disk.Voters.Heard(sender.From);
         Received?.Invoke(sender.From);
         return null;
     }
 
-    public void Dispose() => _timer?.Dispose();
+    /// <summary>Sends this node's report now, because it has changed in a way that cannot wait for the round.</summary>
+    public void Send() => Send(Own);
+
+    public void Dispose()
+    {
+        _timer?.Dispose();
+        _isDisposed = true;
+    }
+
+    private void Send(NodeReport report)
+    {
+        if (_isDisposed)
+            return;
+        Own = report with { Disk = Disk.Report() };
+        // An empty report is needed only to replace an earlier one.
+        _hasReported |= !Own.IsEmpty;
+        if (_hasReported)
+            node.Links.Send(Own);
+    }
 
     private void ForgetNodesWithoutLink()
     {
@@ -67,17 +91,9 @@ internal sealed class NodeReports(RaftNode node) : IRpcService, IDisposable
     private void RunRound()
     {
         _timer!.FireIn(Interval);
-        Send();
+        Send(Complete(new NodeReport()));
+        Disk.RunRound();
         RoundEnded?.Invoke();
-    }
-
-    private void Send()
-    {
-        Own = Complete(new NodeReport());
-        // An empty report is needed only to replace an earlier one.
-        _hasReported |= !Own.IsEmpty;
-        if (_hasReported)
-            node.Links.Send(Own);
     }
 }
 

@@ -114,6 +114,8 @@ public sealed class RaftNode : IDisposable
 
     internal MemoryAccount Memory { get; }
 
+    internal Dictionary<GroupId, IReplica>.ValueCollection Replicas => _groups.Values;
+
     internal int GroupCount => _groups.Count;
 
     internal int LedGroupCount => _groups.Values.Count(replica => replica.Raft.Role == Role.Leader);
@@ -237,7 +239,6 @@ public sealed class RaftNode : IDisposable
         {
             MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
             NodesReturn = _options.NodesReturn,
-            ReplicasOfNode = _groups.Values,
             WhyUnreachable = Links.WhyUnreachable,
             TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
             MayApply = entry => !keepsIncarnation || _incarnation?.MayApply(entry) != false,

@@ -38,8 +38,8 @@ internal interface IReplica : IDisposable
     /// <summary>The entries that the replica keeps on the disk for followers.</summary>
     LogSpill Spill { get; }
 
-    /// <inheritdoc cref="ReplicaSnapshots{TResult}.UnsavedBytes"/>
-    long UnsavedSnapshotBytes { get; }
+    /// <summary>Keeps the replica within the space of its disk.</summary>
+    IReplicaDisk Disk { get; }
 
     /// <inheritdoc cref="CommitStall.Describe"/>
     string? DescribeStall(GroupId group);

@@ -29,6 +29,17 @@ internal interface IReplicaOwner
     /// <summary>Whether clients may soon need the memory that the log takes.</summary>
     bool IsMemoryShort => false;
 
+    /// <summary>The length of a full snapshot; <see langword="null"/> if only a snapshot can tell it.</summary>
+    long? SnapshotBytes => null;
+
+    /// <summary>Whether the state must not grow, because its values find no room on the disk.</summary>
+    bool IsScratchFull => false;
+
+    /// <summary>Tries again to move those values to the disk.</summary>
+    void RetryScratch()
+    {
+    }
+
     /// <summary>Whether the state is suspect, so that only a lack of memory justifies a snapshot.</summary>
     bool KeepsLog => false;
 

@@ -8,8 +8,7 @@ namespace RaftKv.Server;
 /// for the core. The node can do without these files. The README beside this file has the reasons.
 /// </summary>
 internal sealed class LogSpill(
-    IReplicaLoop replica, Raft raft, SpillStore store, ReplicaOptions options, ReplicaNotices notices,
-    Func<DiskRoom> newRoom, IEnumerable<IReplica> replicasOfNode)
+    IReplicaLoop replica, Raft raft, SpillStore store, ReplicaOptions options, ReplicaNotices notices)
 {
     /// <summary>The limit is divided into so many files, because only a whole file gives its room back.</summary>
     private const int Files = 16;
@@ -17,7 +16,7 @@ internal sealed class LogSpill(
     /// <summary>The part of the log's memory that may be in flight: twice what the leader leaves uncommitted.</summary>
     private const int WindowPartOfLog = 2;
 
-    private const string NoRoom = "the disk has no room for them beside the next snapshot";
+    private const string NoRoom = "the disk has no room for them";
 
     private static readonly LogIndex _everything = new(long.MaxValue);
 
@@ -37,8 +36,7 @@ internal sealed class LogSpill(
     /// <summary>Spills the entries that the log is about to drop, if a follower needs them.</summary>
     /// <param name="through">The last of them.</param>
     /// <param name="stateBytes">The size of the state or of its snapshot, from which the limit follows.</param>
-    /// <param name="reservedBytes">The room that the next snapshot needs.</param>
-    public async Task KeepAsync(LogIndex through, long stateBytes, long reservedBytes)
+    public async Task KeepAsync(LogIndex through, long stateBytes)
     {
         var mostBytes = Sizes.SpilledStates * stateBytes;
         _isWriting = true;
@@ -47,13 +45,13 @@ internal sealed class LogSpill(
             await _deleting;
             await DropExcessAsync(mostBytes, through);
             if (mostBytes > 0 && raft.OldestAwaited(FirstAllowed(through)) < through)
-                await WriteAsync(through, mostBytes / Files, reservedBytes);
+                await WriteAsync(through, mostBytes / Files);
             else
                 await DropThroughAsync(_everything);
         }
-        catch (Exception full) when (DiskFullException.IsCauseOf(full))
+        catch (Exception failure) when (IsOfFiles(failure))
         {
-            notices.DropsSpill(NoRoom);
+            notices.DropsSpill(DiskFullException.IsCauseOf(failure) ? NoRoom : failure.Message);
             await DropThroughAsync(_everything);
         }
         finally
@@ -62,16 +60,14 @@ internal sealed class LogSpill(
         }
     }
 
-    /// <summary>Deletes the spills of all the node's groups, largest first, until a snapshot surely fits.</summary>
-    public async Task MakeRoomAsync(long snapshotBytes)
+    /// <summary>Deletes the files, because others need their room.</summary>
+    public Task GiveWayAsync() => DropAsync(NoRoom);
+
+    /// <inheritdoc cref="SpillStore.RetryDeletionsAsync"/>
+    public void RetryDeletions()
     {
-        var spills = replicasOfNode.Select(each => each.Spill).Where(spill => spill.Bytes > 0);
-        foreach (var spill in spills.OrderByDescending(spill => spill.Bytes).ToArray())
-        {
-            if (await newRoom().IsAmpleAsync(snapshotBytes))
-                return;
-            await spill.GiveWayAsync();
-        }
+        if (store.HasUndeleted)
+            replica.Background.Run(_ => store.RetryDeletionsAsync());
     }
 
     /// <summary>Starts the reads that the core has asked for.</summary>
@@ -91,13 +87,17 @@ internal sealed class LogSpill(
             StartDeleting(unneeded);
     }
 
+    /// <summary>Whether a failure concerns only these files. The loss of another one stops all work.</summary>
+    private static bool IsOfFiles(Exception failure) =>
+        failure is DiskFullException or IOException && !LostFileException.IsCauseOf(failure);
+
     /// <summary>The caller may be another replica, so a failure goes to this one, and is not thrown.</summary>
-    private async Task GiveWayAsync()
+    private async Task DropAsync(string reason)
     {
         await WhenIdleAsync();
         if (_range is null || replica.IsStopped)
             return;
-        notices.DropsSpill(NoRoom);
+        notices.DropsSpill(reason);
         StartDeleting(_everything);
         await WhenIdleAsync();
     }
@@ -113,10 +113,23 @@ internal sealed class LogSpill(
 
     private void StartReading(NodeId to, LogIndex from) => replica.Background.Run(async _ =>
     {
-        var entries = from > _range?.BaseIndex ? await store.ReadAsync(from) : default;
+        var entries = from > _range?.BaseIndex ? await TryReadAsync(from) : default;
         if (!replica.IsStopped)
             replica.Enqueue(Input.SpillRead(to, entries, WindowBytes));
     });
+
+    private async Task<ReadOnlyMemory<LogEntry>> TryReadAsync(LogIndex from)
+    {
+        try
+        {
+            return await store.ReadAsync(from);
+        }
+        catch (Exception failure) when (IsOfFiles(failure))
+        {
+            await DropAsync(failure.Message);
+            return default;
+        }
+    }
 
     /// <summary>The position after which followers can get entries once the log has dropped these.</summary>
     private LogIndex FirstAllowed(LogIndex through)
@@ -135,13 +148,9 @@ internal sealed class LogSpill(
         return DropThroughAsync(LogIndex.Max(excess, FirstAllowed(through)));
     }
 
-    private async Task WriteAsync(LogIndex through, long fileBytes, long reservedBytes)
+    private async Task WriteAsync(LogIndex through, long fileBytes)
     {
         var log = raft.Log;
-        var bytesOfOthers = replicasOfNode.Where(each => each.Spill != this).Sum(each => each.UnsavedSnapshotBytes);
-        // The node's log may grow by as much again before the next snapshot.
-        if (!await newRoom().IsAmpleAsync(reservedBytes + bytesOfOthers + (2 * CompactionPolicy.MemoryOf(log))))
-            throw new DiskFullException(NoRoom);
         var recordBytes = Math.Max(Math.Min(options.Raft.MaxAppendBytes, WindowBytes), Sizes.SnapshotBlockBytes);
         var range = _range ?? SpilledRange.Before(log);
         // A new leader's snapshot may replace the log meanwhile.

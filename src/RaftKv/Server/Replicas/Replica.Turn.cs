@@ -16,7 +16,7 @@ public sealed partial class Replica<TResult>
 
     LogSpill IReplica.Spill => Spill;
 
-    long IReplica.UnsavedSnapshotBytes => Snapshots.UnsavedBytes;
+    IReplicaDisk IReplica.Disk => Disk;
 
     IReplicaOwner IReplicaLoop.Owner => Owner;
 
@@ -82,6 +82,8 @@ public sealed partial class Replica<TResult>
             _stall.TurnEnded();
             if (Storage.MustMoveLog && !_stopped)
                 Storage.MoveLog();
+            if (!_stopped)
+                Disk.TurnEnded();
             if (!_stopped)
             {
                 Owner.CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);

@@ -22,6 +22,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private static readonly ProposalOutcome<TResult> _logTooLong = new(
         ProposalStatus.Busy, default, NodeId.None, "the log grows faster than snapshots are saved");
 
+    private static readonly ProposalOutcome<TResult> _diskFull = new(
+        ProposalStatus.Busy, default, NodeId.None, "the leader's disk is full");
+
     private static readonly Task<ReadOutcome> _ready = Task.FromResult(new ReadOutcome(ReadStatus.Ready, NodeId.None));
 
     private readonly ReplicaOptions _options;
@@ -61,9 +64,11 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _monitor = new TurnMonitor(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _monitor, peers, observer);
-        Spill = new(this, _raft, persister.Spill, options, Notices, NewRoom, peers.ReplicasOfNode);
-        Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, recovered.Snapshot, Now, NewRoom);
-        SnapshotTransfers = new(this, _raft, persister, options, peers, Notices, Spill, NewRoom);
+        var space = new SnapshotSpace(this, persister, () => machine.StateBytes);
+        Spill = new(this, _raft, persister.Spill, options, Notices);
+        Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, recovered.Snapshot, Now);
+        SnapshotTransfers = new(this, _raft, persister, options, peers, space);
+        Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Outbox = new(peers.Send, observer);
@@ -75,6 +80,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _persister.MoveWanted = Storage.PlanMove;
         // The owner's parts use the replica, so it comes last.
         Owner = createOwner?.Invoke(this) ?? IReplicaOwner.None;
+        space.Loaded();
+        persister.Account.Add(Disk);
         _inbox.WakeAt(_raft.NextDeadline);
     }
 
@@ -122,6 +129,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal SnapshotTransfers SnapshotTransfers { get; }
 
+    internal ReplicaDisk<TResult> Disk { get; }
+
     internal ReplicaStorage<TResult> Storage { get; }
 
     internal ReplicaOutbox Outbox { get; }
@@ -136,8 +145,10 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal int WaitingReads => _pendingReads.Count;
 
     /// <summary>Why this leader would answer any command with Busy; <see langword="null"/> if it would not.</summary>
-    internal string? WhyBusy =>
-        _raft.WhyBusy ?? (_raft.Role == Role.Leader && WaitsForSnapshot ? _logTooLong.Reason : null);
+    internal string? WhyBusy => _raft.WhyBusy ?? (_raft.Role == Role.Leader ? Overload?.Reason : null);
+
+    private ProposalOutcome<TResult>? Overload =>
+        WaitsForSnapshot ? _logTooLong : _raft.Role == Role.Leader && Disk.IsLogFull ? _diskFull : null;
 
     private bool PacesProposals => Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
 
@@ -177,6 +188,12 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
                 return;
             }
 
+            if (Disk.Refuses(message.AppendEntries.Entries.Span))
+            {
+                _raft.NoteRefused(message, "its disk is full");
+                return;
+            }
+
             if (FindUnreadable(message.AppendEntries.Entries.Span) is { } problem)
             {
                 Notices.Refused(message.From, problem);
@@ -210,8 +227,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (HasStopped())
             return Task.FromResult(Stopped<TResult>());
-        if (WaitsForSnapshot)
-            return Task.FromResult(_logTooLong);
+        if (Overload is { } busy)
+            return Task.FromResult(busy);
         var number = _pending.Register(out var outcome);
         if (trace is not null)
             (Traces ??= new()).Propose(number, trace);
@@ -295,6 +312,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Background.Stop();
         Owner.CountLogMemory(0);
         _inbox.Dispose();
+        _persister.Account.Remove(Disk);
         _persister.Dispose();
         _pending.Stop();
         _pendingReads.Stop();
@@ -330,9 +348,6 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             : throw new InvalidOperationException("Use a replica on its own loop only: post the call there.");
 
     private ProposalOutcome<T> Stopped<T>() => new(ProposalStatus.NotLeader, default, NodeId.None, _fault);
-
-    /// <summary>Creates the room for a file that the node can do without.</summary>
-    private DiskRoom NewRoom() => new(_platform.FreeDiskBytes, _persister.SegmentBytes);
 
     /// <summary>Monotonic time. It is the same for all replicas of a node.</summary>
     private long Now() => _platform.Time.GetElapsedTime(0).Ticks;

@@ -121,11 +121,8 @@ internal sealed class ReplicaNotices(
     public void MissedRemoval() => ReplicaLog.Noticed(
         logger, LogLevel.Warning, name, "was removed while it was down or cut off. To return, it needs a new id");
 
-    public void CannotReceive(string reason) => ReplicaLog.Noticed(
-        logger, LogLevel.Warning, name, $"cannot catch up until its disk has more room: {reason}");
-
     public void DropsSpill(string reason) => ReplicaLog.Noticed(
-        logger, LogLevel.Warning, name, $"drops the entries that a follower needs after its snapshot: {reason}");
+        logger, LogLevel.Warning, name, $"drops the entries that a follower has missed: {reason}");
 
     public void SnapshotRestored(SnapshotId snapshot) => ReplicaLog.SnapshotRestored(logger, name, snapshot);
 

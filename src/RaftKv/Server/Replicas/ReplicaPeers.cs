@@ -12,9 +12,6 @@ internal sealed record ReplicaPeers(SendToPeer Send)
     /// <summary>Whether the node goes on when it leaves this group, as it does with shards.</summary>
     public bool NodesReturn { get; init; }
 
-    /// <summary>The running replicas of the node, which share its disk. It changes as they start and stop.</summary>
-    public IEnumerable<IReplica> ReplicasOfNode { get; init; } = [];
-
     /// <summary>Says why no message reaches a peer; <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; init; } = static _ => null;
 

@@ -9,11 +9,15 @@ namespace RaftKv.Server;
 /// </summary>
 /// <param name="state">The state machine; <see langword="null"/> to read only the configuration.</param>
 /// <param name="completed">Called when the state machine has its new state.</param>
-internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed = null) : ISnapshotRestore
+internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed = null)
+    : ISnapshotRestore, IPausingRestore
 {
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
     private int _read;
     private Configuration? _configuration;
+
+    /// <summary>Is awaited before each chunk.</summary>
+    public Func<Task> Pause { get; init; } = static () => Task.CompletedTask;
 
     /// <summary>Whether <see cref="Configuration"/> has been read.</summary>
     public bool HasConfiguration => _configuration is not null;
@@ -21,8 +25,12 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     /// <summary>The configuration in force at the snapshot.</summary>
     public Configuration Configuration => _configuration ?? throw Malformed("ends before its configuration");
 
+    /// <summary>The bytes of the snapshot so far.</summary>
+    public long BytesRead { get; private set; }
+
     public void Read(ReadOnlySpan<byte> bytes)
     {
+        BytesRead += bytes.Length;
         while (_configuration is null)
         {
             var taken = Math.Min(bytes.Length, _head.Length - _read);
@@ -48,6 +56,8 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
         (_head, _read, _configuration) = (new byte[ReplicaCut.LengthBytes], 0, null);
         state?.BeginChanges();
     }
+
+    public Task WaitAsync() => Pause();
 
     public void Complete()
     {

@@ -11,13 +11,16 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
-    ReplicaNotices notices, LogSpill spill, SnapshotId recovered, Func<long> now, Func<DiskRoom> newRoom)
+    ReplicaNotices notices, LogSpill spill, SnapshotSpace space, SnapshotId recovered, Func<long> now)
 {
     /// <summary>
     /// The part of the log's limit that a full snapshot releases as it proceeds. It begins with half of the log and the
     /// trailing entries, so about this part is free.
     /// </summary>
     private const int PacedPartOfLog = 3;
+
+    /// <summary>The log may be so much longer while a snapshot waits for space, to let deletions pass.</summary>
+    private const double WaitingLogFactor = 1.4;
 
     /// <summary>A client that asks for no chunk of its backup for so long has given up.</summary>
     private const long BackupSilenceTicks = TimeSpan.TicksPerMinute;
@@ -50,9 +53,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>How many of those have had no room.</summary>
     public int GivenUp { get; private set; }
 
-    /// <summary>The approximate rest of a full snapshot that is being saved, and that the node needs.</summary>
-    public long UnsavedBytes =>
-        _fullSave is var (cut, stateBytes, _) && !IsSavingOptional ? Math.Max(0, stateBytes - cut.WrittenBytes) : 0;
+    /// <summary>The length of the full snapshot that is being saved, if it is due and seems to fit.</summary>
+    public long ClaimedBytes { get; private set; }
 
     /// <summary>How many snapshots and measurements have begun. Several in a row may cut the same entry.</summary>
     public int SavesBegun { get; private set; }
@@ -64,7 +66,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// Whether the leader must accept no command, because its log could use up the memory before the snapshot is saved
     /// that shortens it.
     /// </summary>
-    public bool IsLogTooLong => IsSaving && LogBytes >= PacedLimit(MaxLogBytes, MaxLogBytes / PacedPartOfLog);
+    public bool IsLogTooLong => IsSaving
+        ? LogBytes >= PacedLimit(MaxLogBytes, MaxLogBytes / PacedPartOfLog)
+        : space.IsWaiting && LogBytes >= WaitingLogFactor * MaxLogBytes;
 
     /// <summary>Whether commands wait for the next steps of a full snapshot. Those then start a turn.</summary>
     public bool PacesCommands => _fullSave is not null && raft.Role == Role.Leader && IsLogTooLong;
@@ -73,8 +77,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// Whether a follower must accept no entries until it has saved, restored or applied what fills its log. It allows
     /// a quarter more than the leader, so that the leader usually stops first. That costs less than sending again.
     /// </summary>
-    public bool RefusesEntries => (IsSaving || replica.State.IsRestoring || replica.Applied < raft.CommitIndex)
-        && LogBytes >= PacedLimit(1.25 * MaxLogBytes, MaxLogBytes / 4);
+    public bool RefusesEntries => IsSaving || replica.State.IsRestoring || replica.Applied < raft.CommitIndex
+        ? LogBytes >= PacedLimit(1.25 * MaxLogBytes, MaxLogBytes / 4)
+        : space.IsWaiting && LogBytes >= 1.25 * WaitingLogFactor * MaxLogBytes;
 
     /// <summary>The approximate memory of the log.</summary>
     public long LogBytes => CompactionPolicy.MemoryOf(raft.Log);
@@ -104,6 +109,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     {
         _lastCut = snapshot;
         _compaction.Restart();
+        space.Installed();
     }
 
     /// <summary>Counts an entry that was just applied, and begins a snapshot if one is due.</summary>
@@ -112,7 +118,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     {
         var isDue = _compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges, replica.Owner.IsMemoryShort)
             || replica.Owner.WantsSnapshot;
-        if (!isDue || IsSaving || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
+        if (!isDue || IsSaving || !space.MayTry || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
             return false;
         _compaction.Restart();
         _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term));
@@ -128,9 +134,11 @@ internal sealed class ReplicaSnapshots<TResult>(
     {
         try
         {
-            if (!await newRoom().IsAmpleAsync(machine.StateBytes))
+            await persister.Account.MeasureAsync();
+            var estimate = space.NextBytes;
+            if (estimate + (estimate / 4) > persister.Account.Balance.RoomFor(DiskUse.OptionalSnapshot))
                 await WhenIdleAsync(RequireRoomAsync);
-            await WhenIdleAsync(() => TakeSnapshotAsync(AppliedId, mustBeFull: true, newRoom()));
+            await WhenIdleAsync(() => TakeSnapshotAsync(AppliedId, mustBeFull: true, isOptional: true));
         }
         catch (Exception full) when (DiskFullException.IsCauseOf(full))
         {
@@ -243,44 +251,15 @@ internal sealed class ReplicaSnapshots<TResult>(
                 bytes += piece.WrittenCount;
             }
 
+            var fileBytes = SnapshotHeader.FileBytesFor(bytes, persister.ChunkBytes);
             if (!replica.IsStopped)
-                await newRoom().RequireAsync(SnapshotHeader.FileBytesFor(bytes, persister.ChunkBytes));
+                await persister.Account.RequireRoomAsync(DiskUse.OptionalSnapshot, fileBytes);
         }
         finally
         {
             IsSaving = IsSavingOptional = false;
             replica.ScheduleTurn();
         }
-    }
-
-    /// <summary>A cut may move values to the scratch file, and so meet the full disk before the snapshot.</summary>
-    private IOptionalCut? CutOptional()
-    {
-        try
-        {
-            return replica.Owner.CutOptional();
-        }
-        catch (IOException full) when (DiskFullException.IsCauseOf(full))
-        {
-            throw new DiskFullException(full.Message);
-        }
-    }
-
-    /// <summary>Deletes what only slow clients and followers read, as far as a full snapshot needs the room.</summary>
-    private async Task MakeRoomAsync()
-    {
-        await TakeRoomFromAsync(reader => reader == NodeId.None);
-        await spill.MakeRoomAsync(machine.StateBytes);
-        await TakeRoomFromAsync(_ => true);
-    }
-
-    private async Task TakeRoomFromAsync(Func<NodeId, bool> givesWay)
-    {
-        if (persister.NewestFullSnapshot is not { } newest || !HasReaderBefore(newest.Id.Index)
-            || await newRoom().IsAmpleAsync(machine.StateBytes))
-            return;
-        persister.ForgetSnapshotReaders(givesWay);
-        await persister.DeleteObsoleteSnapshotsAsync();
     }
 
     /// <summary>
@@ -303,43 +282,32 @@ internal sealed class ReplicaSnapshots<TResult>(
         await Task.Yield();
     }
 
-    /// <summary>Changes may be far longer than their log, as after Appends. So they make room as they grow.</summary>
-    private Func<Task> StepsOfChanges(ReplicaCut cut)
-    {
-        var roomBytes = LogBytes;
-        return async () =>
-        {
-            if (cut.WrittenBytes > roomBytes)
-            {
-                roomBytes = 2 * cut.WrittenBytes;
-                await spill.MakeRoomAsync(cut.WrittenBytes);
-            }
-
-            await EndStepAsync();
-        };
-    }
-
     /// <summary>Lets the core drop the entries that a saved snapshot replaces.</summary>
-    private async Task CompactAsync(SnapshotId snapshot, bool isChanges)
+    private async Task CompactAsync(SnapshotId snapshot)
     {
         var through = _compaction.LastEntryToDrop(snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer);
         if (replica.Owner.LastObsolete <= snapshot.Index)
             through = LogIndex.Max(through, replica.Owner.LastObsolete);
-        // After a full snapshot, the older ones are about to free the room for the next.
-        var reservedBytes = isChanges ? machine.StateBytes : 0;
-        await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes), reservedBytes);
+        await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes));
         if (!replica.IsStopped)
             replica.Enqueue(Input.SnapshotTaken(snapshot, through));
     }
 
     /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
-    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeFull = false, DiskRoom? room = null)
+    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeFull = false, bool isOptional = false)
     {
         if (raft.IsWithdrawn)
             return;
+        var isChanges = !mustBeFull && CanSaveChanges && space.AllowsChanges;
+        if (!isChanges && !isOptional && space.IsHopeless)
+        {
+            space.Failed(isFull: true, writtenBytes: 0);
+            return;
+        }
+
         var wasSaving = IsSaving;
         IsSaving = true;
-        IsSavingOptional = mustBeFull;
+        IsSavingOptional = isOptional;
         SavesBegun++;
         Moments.Reach(Moment.SnapshotCut);
         var baseOfChanges = _lastCut;
@@ -348,22 +316,16 @@ internal sealed class ReplicaSnapshots<TResult>(
             if (wasSaving || !replica.State.IsConsistent)
                 throw new InvariantViolationException(
                     "one cut of a consistent state", $"{snapshot} at {replica.State.Stage}; saving: {wasSaving}");
-            var isChanges = !mustBeFull && CanSaveChanges;
             _lastCut = snapshot;
-            var optional = room is null ? null : CutOptional();
+            var optional = isOptional ? replica.Owner.CutOptional() : null;
             // Any other cut lets the state machine forget its changes.
             if (optional is null)
                 baseOfChanges = SnapshotId.None;
             var state = optional ?? (isChanges ? machine.CutChanges() : machine.Cut());
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
-            if (room is null)
-                await (isChanges ? spill.MakeRoomAsync(LogBytes) : MakeRoomAsync());
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;
-            _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
-            persister.RenewSnapshotReaders(raft.IsReceivingSnapshot);
-            var endStep = isChanges ? StepsOfChanges(cut) : EndStepAsync;
-            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, endStep, isChanges, room);
+            var bytes = await SaveAsync(snapshot, cut, isChanges);
             if (replica.IsStopped)
                 return;
             optional?.Confirm();
@@ -372,14 +334,17 @@ internal sealed class ReplicaSnapshots<TResult>(
                 notices.SnapshotSaved(snapshot, bytes.Value);
             Moments.Reach(Moment.SnapshotSaved);
             if (snapshot.Index > raft.Snapshot.Index)
-                await CompactAsync(snapshot, isChanges);
+                await CompactAsync(snapshot);
+            else if (bytes is not null)
+                await persister.DeleteSpareSnapshotsAsync(SpareFiles.Obsolete);
         }
         catch (DiskFullException)
         {
             // The leader's snapshot may have replaced the state meanwhile.
             if (_lastCut == snapshot)
                 _lastCut = baseOfChanges;
-            throw;
+            if (isOptional)
+                throw;
         }
         catch (Exception fault)
         {
@@ -390,6 +355,31 @@ internal sealed class ReplicaSnapshots<TResult>(
             IsSaving = IsSavingOptional = false;
             _fullSave = null;
             replica.ScheduleTurn();
+        }
+    }
+
+    /// <summary>Writes a cut, and records how much space it has taken or lacked.</summary>
+    private async Task<long?> SaveAsync(SnapshotId snapshot, ReplicaCut cut, bool isChanges)
+    {
+        _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
+        ClaimedBytes = !isChanges && !IsSavingOptional && space.Fits ? space.NextBytes : 0;
+        persister.RenewSnapshotReaders(raft.IsReceivingSnapshot);
+        var logBytes = space.Cut();
+        try
+        {
+            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, IsSavingOptional);
+            var isNewState = !isChanges && bytes is not null;
+            space.Saved(logBytes, isNewState ? SnapshotHeader.FileBytesFor(bytes!.Value, persister.ChunkBytes) : null);
+            return bytes;
+        }
+        catch (DiskFullException) when (!IsSavingOptional)
+        {
+            space.Failed(!isChanges, cut.WrittenBytes);
+            throw;
+        }
+        finally
+        {
+            ClaimedBytes = 0;
         }
     }
 }

@@ -20,7 +20,7 @@ internal static class ReplicaStart
             if (state.Snapshot != SnapshotId.None)
             {
                 var restore = new ReplicaRestore(machine.BeginRestore());
-                await persister.RestoreSnapshotAsync(state.Snapshot, restore);
+                await LoadAsync(persister, state.Snapshot, restore);
                 state = state with { Configuration = restore.Configuration };
             }
 
@@ -37,6 +37,23 @@ internal static class ReplicaStart
         {
             persister.Dispose();
             throw;
+        }
+    }
+
+    private static async Task LoadAsync(Persister persister, SnapshotId snapshot, ReplicaRestore restore)
+    {
+        try
+        {
+            await persister.RestoreSnapshotAsync(snapshot, restore);
+        }
+        catch (IOException failure) when (DiskFullException.IsCauseOf(failure))
+        {
+            // Only the scratch file grows here, and at most by what was still to be read.
+            var missingBytes = persister.SnapshotShare.ChainBytes - restore.BytesRead;
+            throw new IOException(
+                "The disk has no room for the values that do not fit into the memory. A start needs up to "
+                + $"{DiskSpace.Text(missingBytes)} more: enlarge the disk, or free some space on it. {failure.Message}",
+                failure);
         }
     }
 

@@ -25,7 +25,10 @@ internal sealed class SnapshotInstaller<TResult>(
         if (replica.IsStopped)
             return;
 
-        var restore = new ReplicaRestore(machine.BeginRestore(), () => replica.State.Enter(StateStage.Loaded));
+        var restore = new ReplicaRestore(machine.BeginRestore(), () => replica.State.Enter(StateStage.Loaded))
+        {
+            Pause = WaitForScratchAsync,
+        };
         await persister.RestoreSnapshotAsync(snapshot, restore);
         await snapshots.Delay();
         if (replica.IsStopped)
@@ -35,6 +38,12 @@ internal sealed class SnapshotInstaller<TResult>(
         replica.State.Enter(StateStage.Consistent);
         snapshots.NoteInstalled(snapshot);
         replica.Restored(snapshot);
+    }
+
+    private async Task WaitForScratchAsync()
+    {
+        while (replica.Owner.IsScratchFull && !replica.IsStopped)
+            await replica.NextTurn.WaitAsync();
     }
 
     private async Task DropStateAsync()

@@ -7,7 +7,7 @@ namespace RaftKv.Server;
 /// <summary>Reads the chunks of snapshots for followers, and stores those of the leader in order.</summary>
 internal sealed class SnapshotTransfers(
     IReplicaLoop replica, Raft raft, Persister persister, ReplicaOptions options, ReplicaPeers peers,
-    ReplicaNotices notices, LogSpill spill, Func<DiskRoom> newRoom)
+    SnapshotSpace space)
 {
     /// <summary>The part of the log's memory that a window may use, because its chunks replace entries.</summary>
     private const int PartOfLog = 8;
@@ -17,10 +17,20 @@ internal sealed class SnapshotTransfers(
 
     // The first chunk is being stored.
     private readonly Queue<Message> _received = [];
-    private SnapshotId _lastWithoutRoom;
+
+    // The last snapshot that has found no room, and its length.
+    private (LogIndex Index, long Bytes) _withoutRoom;
+
+    /// <summary>The length of a snapshot that this replica needs, if the disk has no room for it.</summary>
+    public long? UnreceivedBytes =>
+        raft.CommitIndex < _withoutRoom.Index && raft.Role != Role.Leader ? _withoutRoom.Bytes : null;
 
     /// <summary>The bytes of the received chunks that wait for the disk.</summary>
     public long QueuedBytes { get; private set; }
+
+    /// <summary>A shard that moves here must not take the room of the node's other shards.</summary>
+    private long KeptBytes =>
+        raft.Configuration.IsVoter(raft.Id) ? 0 : persister.Account.Balance.Files.NextBytes - space.NextBytes;
 
     private long WindowBytes => Math.Min(options.Raft.MaxInflightBytes, options.MaxLogBytes / PartOfLog);
 
@@ -64,14 +74,12 @@ internal sealed class SnapshotTransfers(
             while (_received.TryPeek(out var message))
             {
                 var chunk = message.InstallSnapshot;
-                if (raft.Configuration.IsVoter(raft.Id))
-                    await spill.MakeRoomAsync(chunk.TotalBytes - chunk.Offset);
                 if (replica.IsStopped || replica.State.IsRestoring)
                     return;
-                // A shard that moves here must not stop the node's other shards.
-                var room = raft.Configuration.IsVoter(raft.Id) ? null : newRoom();
                 var (nextOffset, complete) = await persister.StoreChunkAsync(
-                    chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data, room);
+                    chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data, KeptBytes);
+                if (nextOffset > 0)
+                    _withoutRoom = default;
                 Moments.Reach(Moment.SnapshotChunkStored);
                 if (replica.IsStopped || replica.State.IsRestoring)
                     return;
@@ -83,13 +91,12 @@ internal sealed class SnapshotTransfers(
                 QueuedBytes -= chunk.Data.Length;
             }
         }
-        catch (DiskFullException full)
+        catch (DiskFullException)
         {
             // The leader gets no reply, so it sends the chunk again after a while.
-            var snapshot = _received.Peek().InstallSnapshot.Snapshot;
-            if (snapshot != _lastWithoutRoom)
-                notices.CannotReceive(full.Message);
-            _lastWithoutRoom = snapshot;
+            var chunk = _received.Peek().InstallSnapshot;
+            _withoutRoom = (chunk.Snapshot.Index, chunk.TotalBytes);
+            replica.ScheduleTurn();
         }
         finally
         {

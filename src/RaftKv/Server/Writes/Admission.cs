@@ -13,6 +13,12 @@ internal readonly record struct Admission(KvCommand? Command)
     /// <summary>The member for which the alarm NOSPACE must enter the log before the command, if any.</summary>
     public NodeId? NoSpaceOn { get; init; }
 
+    /// <summary>The node whose disk is the reason why the replicas will refuse the command, if any.</summary>
+    public NodeId? FullDiskOf { get; init; }
+
+    /// <summary>The bytes that the write may add to a snapshot.</summary>
+    public long DiskBytes { get; init; }
+
     /// <summary>The memory that the write may add to the store.</summary>
     public long StoreBytes { get; init; }
 

@@ -57,6 +57,9 @@ internal sealed class KvProposer(
         var outcome = await replica.ProposeCheckedAsync(bytes, command.Trace);
         admission.Release(write);
         room.Release(lane, length);
+        // The replicas only know that the store is full.
+        if (write.FullDiskOf is { } node && outcome is { Status: ProposalStatus.Applied, Result.Refusal: { } refusal })
+            outcome = outcome with { Result = outcome.Result with { Refusal = refusal.ForDiskOf(node.Value) } };
         return ReplyTo(command, outcome);
     }
 

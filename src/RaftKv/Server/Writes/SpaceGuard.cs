@@ -56,6 +56,13 @@ internal sealed class SpaceGuard(
         return write with { Command = escapesQuota ? MarkAsRefused(command) : WithoutGrowth(command) };
     }
 
+    /// <summary>Replaces a write that exceeds the disks by a short command that the replicas refuse.</summary>
+    public Admission RefuseForDisk(KvCommand write, NodeId member) => new(OlderRefusals.InPlaceOf(write))
+    {
+        FullDiskOf = member,
+        NoSpaceOn = HasAlarms && versions.AllowEtcdRules && machine.Alarms.Raised.Count == 0 ? member : null,
+    };
+
     /// <summary>Notes that memory is free again: the next shortage caps the store at the size it has then.</summary>
     public void NoteFreeMemory() => _smallest = default;
 

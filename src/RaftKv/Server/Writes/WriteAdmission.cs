@@ -11,7 +11,8 @@ namespace RaftKv.Server;
 /// answer, so all replicas must agree on it. <see cref="SpaceGuard"/> puts that answer into the log.
 /// </remarks>
 internal sealed class WriteAdmission(
-    Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, SpaceGuard space, RefusalCounts refusals)
+    Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, SpaceGuard space, DiskGuard disks,
+    RefusalCounts refusals)
 {
     private readonly ResultGuard _results = new(machine, memory);
 
@@ -26,12 +27,25 @@ internal sealed class WriteAdmission(
         if (storeBytes > 0 && heap.FullVoterOf(raft) is { } full)
             return Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
 
+        var diskBytes = disks.CostOf(request);
+        if (diskBytes > 0 && disks.Judge() is var (member, isFinal))
+        {
+            return isFinal
+                ? space.RefuseForDisk(command, member)
+                : Busy(RefusalCause.FullDisk, $"the disk of {member.Name} is short of space; see its status");
+        }
+
         var resultBytes = request.IsReadOnly ? 0 : _results.CostOf(request);
         if (_results.MustWait(command, resultBytes))
             return Busy(RefusalCause.WriteQueue, "the results of earlier writes fill the memory");
 
         command = SpaceGuard.WithoutNeedlessQuota(command);
-        var admitted = new Admission(command) { StoreBytes = storeBytes, ResultBytes = resultBytes };
+        var admitted = new Admission(command)
+        {
+            StoreBytes = storeBytes,
+            ResultBytes = resultBytes,
+            DiskBytes = diskBytes,
+        };
         // While an alarm is raised, the replicas refuse every write by themselves.
         if (machine.Alarms.Raised.Count > 0)
             return admitted;
@@ -56,6 +70,7 @@ internal sealed class WriteAdmission(
     {
         memory.PendingBytes += write.StoreBytes;
         _results.PendingBytes += write.ResultBytes;
+        disks.Reserve(write.DiskBytes);
     }
 
     /// <summary>Ends the reservation of a write that has its outcome.</summary>
@@ -63,6 +78,7 @@ internal sealed class WriteAdmission(
     {
         memory.PendingBytes -= write.StoreBytes;
         _results.PendingBytes -= write.ResultBytes;
+        disks.Release(write.DiskBytes);
         if (memory.PendingBytes < 0 || _results.PendingBytes < 0)
             throw new InvariantViolationException(
                 "a reservation is released once", $"{memory.PendingBytes} and {_results.PendingBytes} bytes are left");

@@ -72,16 +72,21 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
-        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).OfType<string>(),
+        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).Append(Space.Fault).OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 
     /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
     public IReadOnlyList<string> Warnings =>
-        [.. new[] { Certificate()?.Warning(_node.Time.GetUtcNow()), RefusedCertificate() }.OfType<string>()];
+    [
+        .. new[] { Certificate()?.Warning(_node.Time.GetUtcNow()), RefusedCertificate(), Space.Warning }
+            .OfType<string>(),
+    ];
 
     /// <summary>Whether a group of this node has other members.</summary>
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
+
+    private DiskMonitor Space => _node.Reports.Disk;
 
     private IEnumerable<Raft> Rafts => _node.Groups.Select(group => _node.Find(group)!.Raft);
 
@@ -110,7 +115,7 @@ internal sealed class NodeHealth : IDisposable
         [
             First("data", replicas.Select(replica => replica.Data)),
             .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(faults => First(faults.Key, faults)),
-            new("disk", await disk),
+            First("disk", [Space.Fault, await disk]),
             First("linearizable_read", replicas.Select(replica => replica.Read)),
             First("commit", replicas.Select(replica => replica.Commit)),
         ]);

@@ -1,0 +1,220 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.Storage;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Measures a node's disk in each round, and says whether it is short of space: to the operator, and to the other
+/// nodes. <see cref="VoterDisks"/> acts on what those say.
+/// </summary>
+internal sealed partial class DiskMonitor
+{
+    /// <summary>A shortage lasts if the free space has been steady for so many rounds.</summary>
+    private const int SteadyRounds = 5;
+
+    /// <summary>It also lasts after so many rounds, however busy another program is.</summary>
+    private const int MostRecentRounds = 30;
+
+    private const string NoRoomToGrow =
+        "its disk has no room for more data beside the next snapshot. Enlarge the disk, or delete keys and compact";
+
+    private readonly RaftNode _node;
+    private readonly DiskAccount _account;
+    private readonly ILogger _log;
+    private bool _isMeasuring;
+    private bool _isLasting;
+    private string? _logged;
+
+    // The rounds of the present shortage in which the node could not help itself, and the free space in the last one.
+    private (int Rounds, int SteadyRounds, long FreeBytes) _shortage;
+
+    public DiskMonitor(RaftNode node)
+    {
+        _node = node;
+        _account = node.Files.Account;
+        _log = node.Platform.Logging.CreateLogger("RaftKv.Storage");
+        Voters = new VoterDisks(node, this);
+        _account.Freed += OnFreed;
+    }
+
+    /// <summary>Raised when the node has measured its disk and has acted on that.</summary>
+    public event Action? Checked;
+
+    /// <summary>Judges the disks of all voters.</summary>
+    public VoterDisks Voters { get; }
+
+    /// <summary>The data directory's disk in the last round; <see langword="null"/>: unknown. For any thread.</summary>
+    public DiskSpace? Data { get; private set; }
+
+    /// <summary>The same for the log, if it has a disk of its own.</summary>
+    public DiskSpace? Log { get; private set; }
+
+    /// <summary>See <see cref="DiskReport.SurplusBytes"/>. A voter that waits for space has none.</summary>
+    public long SurplusBytes =>
+        Math.Min(_account.Balance.SurplusBytes, FindWait(IsVoter) is null ? long.MaxValue : 0);
+
+    /// <summary>Whether the node lacks space, and for how long.</summary>
+    public DiskShortage Shortage =>
+        SurplusBytes > 0 ? DiskShortage.None
+        : _isLasting ? DiskShortage.Lasting
+        : IsReclaiming ? DiskShortage.Reclaiming
+        : DiskShortage.Recent;
+
+    /// <summary>Says what the node waits for, and what to do; <see langword="null"/> if it does not wait.</summary>
+    public string? Fault => Explain(FindWait(_node.Health.Needs));
+
+    /// <summary>Says what lacks space although the node is ready; <see langword="null"/> if nothing does.</summary>
+    public string? Warning => Fault is null ? Problem : null;
+
+    private string? Problem => Explain(FindWait(static _ => true)) ?? (_isLasting ? NoRoomToGrow : null);
+
+    private IEnumerable<IReplica> Replicas => _node.Replicas.Where(replica => !replica.IsStopped);
+
+    private bool IsReclaiming => _account.IsFreeing || Replicas.Any(replica => replica.Disk.IsReclaiming);
+
+    /// <summary>Whether the log is full for good, and not only until a snapshot has ended.</summary>
+    private bool IsLogFull => _account.IsLogWaiting
+        || (!_account.IsAmple && _account.Balance is { Files.ClaimedBytes: 0 } balance
+            && balance.LogSpaceBytes < 2 * balance.FloorBytes);
+
+    /// <summary>Lets the log wait for space from now on, because rounds follow.</summary>
+    public void Start()
+    {
+        _account.HasRounds = true;
+        Describe();
+    }
+
+    /// <summary>The disk's part of this node's report; <see langword="null"/> if there is nothing to say.</summary>
+    public DiskReport? Report()
+    {
+        var surplusBytes = SurplusBytes;
+        if (!IsKnown(surplusBytes))
+            return null;
+        var groups = _node.Groups.Select(group => (Id: group, Replica: _node.Find(group)!)).ToList();
+        return new DiskReport(surplusBytes, Shortage)
+        {
+            RoomBytes = _account.Balance.RoomFor(DiskUse.Reception),
+            GroupsWithSpace = [.. groups.Where(group => Voters.LeadsWithSpace(group.Replica)).Select(each => each.Id)],
+            WaitingGroups = [.. groups.Where(group => group.Replica.Disk.CannotReceive).Select(group => group.Id)],
+        };
+    }
+
+    /// <summary>Measures the disk, unless the last round still waits for it, and acts on the result.</summary>
+    /// <remarks>It is async void, so that an unexpected exception reaches the loop and is not lost in a task.</remarks>
+    public async void RunRound()
+    {
+        if (_isMeasuring)
+            return;
+        _isMeasuring = true;
+        try
+        {
+            await _account.MeasureAsync();
+            // Scratch files and other programs do not ask the account, so they need room that is really free.
+            if (!_account.IsAmple)
+                await _account.TryMakeRoomAsync(DiskUse.Snapshot, _account.Balance.UnitBytes);
+        }
+        catch (ObjectDisposedException)
+        {
+            return;
+        }
+
+        _isMeasuring = false;
+        EndRound();
+    }
+
+    private static bool IsKnown(long bytes) => bytes < DiskBalance.Unknown / 2;
+
+    private static bool IsVoter(Raft raft) => raft.Configuration.IsVoter(raft.Id);
+
+    private DiskWait? FindWait(Func<Raft, bool> counts)
+    {
+        foreach (var replica in _node.Replicas)
+        {
+            if (!replica.IsStopped && replica.Disk.Wait is { } wait && counts(replica.Raft))
+                return wait;
+        }
+
+        return IsLogFull ? new DiskWait("its log", _account.Balance.ReserveBytes) : null;
+    }
+
+    private string? Explain(DiskWait? wait)
+    {
+        if (wait is not var (what, bytes))
+            return null;
+        var disk = IsLogFull ? Log ?? Data : Data;
+        var free = disk is null ? "" : $", and has {DiskSpace.Text(disk.FreeBytes)} free";
+        return $"its disk has no room for {what}: it needs about {DiskSpace.Text(bytes)}{free}. "
+            + "Enlarge the disk, or free some space on it. The node then goes on by itself";
+    }
+
+    private void EndRound()
+    {
+        foreach (var replica in Replicas.ToArray())
+            replica.Disk.EndRound();
+        CountShortage();
+        Describe();
+        LogChange();
+        _account.EndRound();
+        Voters.EndRound();
+        if (Shortage != (_node.Reports.Own.Disk?.Shortage ?? DiskShortage.None))
+            _node.Reports.Send();
+        Checked?.Invoke();
+    }
+
+    private void CountShortage()
+    {
+        var balance = _account.Balance;
+        if (Shortage == DiskShortage.None)
+        {
+            _shortage = default;
+            _isLasting = false;
+        }
+        else if (!IsReclaiming)
+        {
+            var isSteady = Math.Abs(balance.FreeBytes - _shortage.FreeBytes) <= balance.FloorBytes;
+            _shortage = (_shortage.Rounds + 1, isSteady ? _shortage.SteadyRounds + 1 : 1, balance.FreeBytes);
+            _isLasting |= _shortage.SteadyRounds >= SteadyRounds || _shortage.Rounds >= MostRecentRounds;
+        }
+    }
+
+    private void Describe()
+    {
+        var balance = _account.Balance;
+        var freeBytes = Math.Max(0, balance.FreeBytes);
+        var spareBytes = balance.AvailableBytes - balance.FreeBytes;
+        var gainBytes = Math.Max(0, balance.GainOfSnapshot(balance.Files));
+        Data = IsKnown(freeBytes) ? new DiskSpace(freeBytes, balance.NeededBytes, spareBytes + gainBytes) : null;
+        Log = balance.FreeLogBytes is { } freeLogBytes && IsKnown(freeLogBytes)
+            ? new DiskSpace(Math.Max(0, freeLogBytes), balance.LogNeedBytes, balance.Files.UncutLogBytes)
+            : null;
+    }
+
+    private void LogChange()
+    {
+        var state = FindWait(static _ => true)?.What ?? Problem;
+        if (state == _logged)
+            return;
+        _logged = state;
+        if (Problem is { } problem)
+            LogShortage(_log, _node.Options.Id.Name, problem);
+        else
+            LogRoom(_log, _node.Options.Id.Name);
+    }
+
+    private void OnFreed()
+    {
+        foreach (var replica in Replicas)
+            replica.Disk.SpaceFreed();
+        // The leader may be holding writes back until it hears of this space.
+        if (!_account.IsAmple && !_account.IsFreeing && _account.HasRounds)
+            _node.Reports.Send();
+    }
+
+    [LoggerMessage(LogLevel.Warning, "{Node}: {Problem}", EventName = "DiskShort")]
+    private static partial void LogShortage(ILogger logger, string node, string problem);
+
+    [LoggerMessage(LogLevel.Information, "{Node}: its disk has room again", EventName = "DiskHasRoom")]
+    private static partial void LogRoom(ILogger logger, string node);
+}

@@ -1,0 +1,147 @@
+using RaftKv.Consensus;
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Keeps a replica within the <see cref="DiskAccount"/> of its node. It takes a snapshot early when that frees space,
+/// deletes spare files on demand, and stops commands before the log fills the disk. The README beside this file has the
+/// reasons.
+/// </summary>
+internal sealed class ReplicaDisk<TResult>(
+    IReplicaLoop replica, Raft raft, Persister persister, SnapshotSpace space, ReplicaSnapshots<TResult> snapshots,
+    SnapshotTransfers transfers, LogSpill spill) : IReplicaDisk, IDiskTenant
+{
+    /// <summary>The last entry at which a snapshot was begun early. Another one there would free nothing.</summary>
+    private LogIndex _lastEarlyCut;
+
+    /// <summary>Whether commands may have waited for space since the last round.</summary>
+    private bool _wasShort;
+
+    public DiskShare Share
+    {
+        get
+        {
+            var files = persister.SnapshotShare;
+            var nextBytes = space.NextBytes;
+            return files with
+            {
+                NextBytes = nextBytes,
+                ClaimedBytes = Math.Max(0, snapshots.ClaimedBytes - files.UnfinishedBytes),
+                SpareBytes = files.SpareBytes + spill.Bytes,
+                UncutLogBytes = space.UncutLogBytes,
+            };
+        }
+    }
+
+    public DiskWait? Wait =>
+        space.IsWaiting ? new DiskWait("its next snapshot", space.NextBytes)
+        : transfers.UnreceivedBytes is { } bytes ? new DiskWait("the leader's snapshot", bytes)
+        : replica.Owner.IsScratchFull ? new DiskWait("the values that leave its memory", space.NextBytes)
+        : null;
+
+    public bool CannotReceive => transfers.UnreceivedBytes is not null;
+
+    public bool IsReclaiming => snapshots.IsSaving || snapshots.Newest.Index > snapshots.InForce.Index || WantsSnapshot;
+
+    public bool IsDispensable { get; set; }
+
+    /// <summary>Whether a leader must accept no command. It stops before its followers, like for memory.</summary>
+    public bool IsLogFull => replica.Owner.IsScratchFull
+        || (!Account.IsAmple && Account.Balance is var balance && balance.LogSpaceBytes < 2 * balance.FloorBytes);
+
+    private DiskAccount Account => persister.Account;
+
+    private bool MayCut => !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn && space.MayTry;
+
+    private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile);
+
+    private bool IsSnapshotWorthwhile => (!Account.IsAmple || CannotReceive)
+        && replica.Applied > _lastEarlyCut && !replica.Owner.KeepsLog
+        && Account.Balance.CallsForSnapshot(Share, isUrgent: CannotReceive);
+
+    /// <summary>Whether a follower must drop these entries. Those without a command are short, and always fit.</summary>
+    public bool Refuses(ReadOnlySpan<LogEntry> entries)
+    {
+        if (Account.IsAmple && !replica.Owner.IsScratchFull)
+            return false;
+        var commandBytes = 0L;
+        foreach (ref readonly var entry in entries)
+            commandBytes += entry.Kind == EntryKind.Command ? entry.Data.Length : 0;
+        if (commandBytes == 0)
+            return false;
+        var balance = Account.Balance;
+        // Half of the snapshot's room stays, so that this member can still follow after the store has shrunk.
+        var savesRoom = space.IsWaiting && IsDispensable && balance.AvailableBytes < space.NextBytes / 2;
+        return savesRoom || replica.Owner.IsScratchFull || balance.LogSpaceBytes - commandBytes < balance.FloorBytes;
+    }
+
+    /// <summary>Begins a snapshot that has found no room before, or that frees space.</summary>
+    public void TurnEnded()
+    {
+        if (!WantsSnapshot)
+            return;
+        _lastEarlyCut = replica.Applied;
+        space.BeginAttempt();
+        snapshots.TakeNow(mustBeFull: CannotReceive);
+    }
+
+    public void EndRound()
+    {
+        var wasWaiting = Wait is not null;
+        space.EndRound();
+        spill.RetryDeletions();
+        RetryScratch();
+        if (wasWaiting || space.IsOverdue || !Account.IsAmple || _wasShort)
+            replica.ScheduleTurn();
+        _wasShort = !Account.IsAmple;
+    }
+
+    public void SpaceFreed()
+    {
+        if (_wasShort || !Account.IsAmple)
+            replica.ScheduleTurn();
+    }
+
+    public void OfferShorterSnapshot(NodeId follower, long roomBytes)
+    {
+        if (persister.NewestFullSnapshot is { } full && snapshots.HasReaderBefore(full.Id.Index))
+        {
+            persister.ForgetSnapshotReaders(reader => reader == follower);
+            _ = GiveWayAsync(SpareFiles.Obsolete);
+        }
+
+        var wouldFit = space.NextBytes <= roomBytes && roomBytes < persister.SnapshotShare.ChainBytes;
+        if (!wouldFit || !MayCut || replica.Applied <= _lastEarlyCut || !space.Fits || replica.Owner.KeepsLog)
+            return;
+        _lastEarlyCut = replica.Applied;
+        snapshots.TakeNow(mustBeFull: true);
+    }
+
+    public async Task GiveWayAsync(SpareFiles files)
+    {
+        try
+        {
+            if (files == SpareFiles.Spills)
+                await spill.GiveWayAsync();
+            else if (!replica.IsStopped)
+                await persister.DeleteSpareSnapshotsAsync(files);
+        }
+        catch (Exception fault)
+        {
+            replica.Fail(fault);
+        }
+    }
+
+    private void RetryScratch()
+    {
+        try
+        {
+            replica.Owner.RetryScratch();
+        }
+        catch (IOException fault)
+        {
+            replica.Fail(fault);
+        }
+    }
+}
