@@ -192,7 +192,7 @@ internal sealed class StoreSalvage
             using var files = new OpenDisk(_disk);
             using var cut = new ReplicaCut(new Configuration([self], HighestId, founding), store.Cut());
             await new SnapshotStore(files, _options.Storage, new GroupLog(GroupId.First))
-                .SaveAsync(First, cut, static () => Task.CompletedTask, isChanges: false, room: null);
+                .SaveAsync(First, cut, static () => Task.CompletedTask, isChanges: false, isOptional: false);
         }
         finally
         {

@@ -129,7 +129,7 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     }
 
     /// <inheritdoc cref="Send(ArrivalReport)"/>
-    public void Send(NodeReport report)
+    public void Send(DiskReport report)
     {
         if (_dialer.IsReady && Version >= ProtocolVersions.WithReports)
             _dialer.Send(report.Write(_frames));

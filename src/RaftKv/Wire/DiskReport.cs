@@ -2,11 +2,14 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Wire;
 
-/// <summary>The part of a <see cref="NodeReport"/> about the disk.</summary>
+/// <summary>What a node tells the others about its disk.</summary>
 /// <param name="SurplusBytes">The space beyond what the next full snapshots and the log need, or its lack.</param>
 /// <param name="Shortage">Whether space is missing, and for how long.</param>
 internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
 {
+    /// <summary>Larger figures would overflow in a sum. No machine has them.</summary>
+    private const long MostBytes = 1L << 60;
+
     /// <summary>The groups that the node leads, and in which a majority has the disk space to go on.</summary>
     public IReadOnlyList<GroupId> GroupsWithSpace { get; init; } = [];
 
@@ -15,6 +18,33 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
 
     /// <summary>The length of the longest snapshot that the node could receive.</summary>
     public long RoomBytes { get; init; }
+
+    /// <returns><see langword="null"/> if the frame is malformed.</returns>
+    public static DiskReport? Read(in Frame frame)
+    {
+        if (!Body.TryParse(Protocol.DiskReport.Parser, frame.Body, out var message, out _)
+            || !Enum.IsDefined((DiskShortage)message.Shortage))
+            return null;
+        return new DiskReport(Math.Clamp(message.SurplusBytes, -MostBytes, MostBytes), (DiskShortage)message.Shortage)
+        {
+            GroupsWithSpace = [.. message.GroupsWithSpace.Select(group => new GroupId(group))],
+            WaitingGroups = [.. message.WaitingGroups.Select(group => new GroupId(group))],
+            RoomBytes = message.RoomBytes,
+        };
+    }
+
+    public ReadOnlySpan<byte> Write(FrameWriter frames)
+    {
+        var message = new Protocol.DiskReport
+        {
+            SurplusBytes = SurplusBytes,
+            Shortage = (int)Shortage,
+            GroupsWithSpace = { GroupsWithSpace.Select(group => group.Value) },
+            WaitingGroups = { WaitingGroups.Select(group => group.Value) },
+            RoomBytes = RoomBytes,
+        };
+        return Body.Write(frames, FrameKind.PeerMessage, 0, message, new Route(ServiceId.Reports, GroupId.First));
+    }
 }
 
 /// <summary>How a node lacks the space for its next full snapshots. The numbers are part of the protocol.</summary>

@@ -22,9 +22,9 @@ public static class FrameText
     private static string Describe(in Frame frame) => frame.Kind switch
     {
         FrameKind.PeerMessage when frame.Route.Service == ServiceId.Arrivals => $"{ArrivalReport.Read(frame)}",
-        FrameKind.PeerMessage when frame.Route.Service == ServiceId.Reports => NodeReport.Read(frame)?.Disk is { } disk
-            ? FormattableString.Invariant($"report: disk surplus {disk.SurplusBytes}, shortage {disk.Shortage}")
-            : "report",
+        FrameKind.PeerMessage when frame.Route.Service == ServiceId.Reports => DiskReport.Read(frame) is { } disk
+            ? FormattableString.Invariant($"disk report: surplus {disk.SurplusBytes}, shortage {disk.Shortage}")
+            : "a malformed disk report",
         FrameKind.PeerMessage => MessageCodec.TryRead(frame.Body, out var message, out var error)
             ? frame.Route.Group == GroupId.First ? $"{message}" : $"{frame.Route.Group}: {message}"
             : error,

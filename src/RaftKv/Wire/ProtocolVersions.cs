@@ -51,7 +51,7 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose voters state their promises for a lease. The log does not record it.</summary>
     public const int WithPromises = 9;
 
-    /// <summary>The first version whose nodes exchange a <see cref="NodeReport"/>. The log does not record it.</summary>
+    /// <summary>The first version whose nodes exchange a <see cref="DiskReport"/>. The log does not record it.</summary>
     public const int WithReports = 10;
 
     /// <summary>The versions that this code supports.</summary>

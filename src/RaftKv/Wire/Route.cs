@@ -26,7 +26,7 @@ public readonly record struct ServiceId(ushort Value)
     /// <summary>Takes each <see cref="ArrivalReport"/>. Since protocol 8.</summary>
     internal static ServiceId Arrivals => new(9);
 
-    /// <summary>Takes each <see cref="NodeReport"/>. Since protocol 10.</summary>
+    /// <summary>Takes each <see cref="DiskReport"/>. Since protocol 10.</summary>
     internal static ServiceId Reports => new(13);
 }
 

@@ -63,7 +63,7 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
         if (frame.Route.Service == ServiceId.Arrivals && _told.Version < ProtocolVersions.WithProgress && !IsFaulty)
             Fail($"has protocol {_told.Version}, but {remote} reports the parts of a message");
         if (frame.Route.Service == ServiceId.Reports && _told.Version < ProtocolVersions.WithReports && !IsFaulty)
-            Fail($"has protocol {_told.Version}, but {remote} reports its limits");
+            Fail($"has protocol {_told.Version}, but {remote} reports its disk");
         if (IsFaulty || !MessageCodec.TryRead(frame.Body, out var message, out _))
             return;
         var needed = message.Kind switch

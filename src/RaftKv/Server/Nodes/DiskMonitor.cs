@@ -86,7 +86,7 @@ internal sealed partial class DiskMonitor
         Describe();
     }
 
-    /// <summary>The disk's part of this node's report; <see langword="null"/> if there is nothing to say.</summary>
+    /// <summary>The report for the other nodes; <see langword="null"/> if there is nothing to say.</summary>
     public DiskReport? Report()
     {
         var surplusBytes = SurplusBytes;
@@ -158,8 +158,7 @@ internal sealed partial class DiskMonitor
         LogChange();
         _account.EndRound();
         Voters.EndRound();
-        if (Shortage != (_node.Reports.Own.Disk?.Shortage ?? DiskShortage.None))
-            _node.Reports.Send();
+        _node.Reports.Send();
         Checked?.Invoke();
     }
 

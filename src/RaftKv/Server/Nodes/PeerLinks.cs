@@ -124,7 +124,7 @@ internal sealed class PeerLinks(
         _links.Find(link => link.Server == server).Link?.Send(report);
 
     /// <summary>Sends a report to each node that is connected.</summary>
-    public void Send(NodeReport report)
+    public void Send(DiskReport report)
     {
         foreach (var entry in _links.ToArray())
             entry.Link.Send(report);

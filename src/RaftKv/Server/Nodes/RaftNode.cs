@@ -77,7 +77,7 @@ public sealed class RaftNode : IDisposable
         _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
-        Reports = new NodeReports(this);
+        Reports = new DiskReports(this);
         Register(ServiceId.Reports, Reports);
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
@@ -150,7 +150,7 @@ public sealed class RaftNode : IDisposable
 
     internal HeapMonitor Heap { get; }
 
-    internal NodeReports Reports { get; }
+    internal DiskReports Reports { get; }
 
     internal AuditLog Audit { get; }
 

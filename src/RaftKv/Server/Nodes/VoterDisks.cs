@@ -16,33 +16,32 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// <summary>Writes may overdraw a surplus by this part of a unit, so that its last bytes take no rounds.</summary>
     private const int OverdraftPart = 4;
 
-    /// <summary>A report counts for so many rounds. Its node may have gone back to a release that sends none.</summary>
-    private const int RoundsOfReport = 10;
-
     private const int RoundsBetweenHandOvers = 3;
 
-    /// <summary>The value of <see cref="_endedBytes"/> when the report of each node has arrived.</summary>
-    private readonly Dictionary<NodeId, long> _endedAtReport = [];
     private int _roundsUntilHandOver;
 
-    // The bytes of all writes that this node has admitted, and of those that have their outcome.
+    /// <summary>The bytes of all writes that this node has admitted.</summary>
     private long _admittedBytes;
-    private long _endedBytes;
+
+    /// <summary>The part of those that has its outcome.</summary>
+    public long EndedBytes { get; private set; }
 
     /// <summary>Counts a write from its proposal on, because no report has it yet.</summary>
     public void Admit(long bytes) => _admittedBytes += bytes;
 
     /// <summary>Notes that such a write has its outcome.</summary>
-    public void End(long bytes) => _endedBytes += bytes;
+    public void End(long bytes) => EndedBytes += bytes;
 
-    /// <summary>Notes that a node's report has arrived. It has all the writes that have ended.</summary>
-    public void Heard(NodeId other)
+    /// <summary>Tells each replica whether its leader needs it, by that leader's last report.</summary>
+    public void FollowLeaders()
     {
-        if (_endedAtReport.Count > 2 * Configuration.MaxMembers)
-            _endedAtReport.Clear();
-        _endedAtReport[other] = _endedBytes;
         foreach (var group in node.Groups)
-            FollowLeader(group, node.Find(group)!);
+        {
+            var replica = node.Find(group)!;
+            var leader = replica.Raft.Leader;
+            replica.Disk.IsDispensable =
+                leader != NodeId.None && ReportOf(leader)?.GroupsWithSpace.Contains(group) == true;
+        }
     }
 
     /// <summary>Says whether the group of a leader may grow.</summary>
@@ -71,12 +70,12 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// <summary>Does what a leader can for members without space, itself included.</summary>
     public void EndRound()
     {
+        FollowLeaders();
         _roundsUntilHandOver = Math.Max(0, _roundsUntilHandOver - 1);
         var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
         foreach (var group in node.Groups)
         {
             var replica = node.Find(group)!;
-            FollowLeader(group, replica);
             if (replica.IsStopped || replica.Raft.Role != Role.Leader)
                 continue;
             HelpFollowers(group, replica);
@@ -107,11 +106,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
         return new DiskVerdict(node.Options.NodeOf(shortest), (DiskShortage)(-ofMajority));
     }
 
-    private DiskReport? ReportOf(NodeId replica) =>
-        node.Reports.Of(node.Options.NodeOf(replica)) is ({ Disk: { } disk }, var timestamp)
-        && node.Time.GetElapsedTime(timestamp) < RoundsOfReport * node.Reports.Interval
-            ? disk
-            : null;
+    private DiskReport? ReportOf(NodeId replica) => node.Reports.Of(node.Options.NodeOf(replica))?.Report;
 
     private DiskShortage ShortageOf(Raft leader, NodeId voter) =>
         voter == leader.Id ? own.Shortage : ReportOf(voter)?.Shortage ?? DiskShortage.None;
@@ -121,18 +116,22 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
 
     private bool HasSpace(Raft leader, NodeId voter)
     {
-        var account = node.Files.Account;
-        var isOwn = voter == leader.Id;
-        if (isOwn && account.IsAmple && node.Reports.Own.Disk is null or { Shortage: DiskShortage.None })
-            return true;
-        var surplusBytes = SurplusOf(leader, voter);
-        var reportedBytes = isOwn ? _endedBytes : _endedAtReport.GetValueOrDefault(node.Options.NodeOf(voter));
-        var bytesLeft = surplusBytes - (CopiesOfWrite * (_admittedBytes - reportedBytes));
-        return bytesLeft > 0 || (surplusBytes > 0 && -bytesLeft < account.Balance.UnitBytes / OverdraftPart);
+        if (voter != leader.Id)
+        {
+            return node.Reports.Of(node.Options.NodeOf(voter)) is not { } received
+                || Covers(received.Report.SurplusBytes, received.EndedBytes);
+        }
+
+        var isAmple = node.Files.Account.IsAmple && node.Reports.Reported is null or DiskShortage.None;
+        return isAmple || Covers(own.SurplusBytes, EndedBytes);
     }
 
-    private void FollowLeader(GroupId group, IReplica replica) => replica.Disk.IsDispensable =
-        replica.Raft.Leader != NodeId.None && ReportOf(replica.Raft.Leader)?.GroupsWithSpace.Contains(group) == true;
+    /// <summary>Whether a surplus is left after the writes that were admitted since it was measured.</summary>
+    private bool Covers(long surplusBytes, long countedBytes)
+    {
+        var bytesLeft = surplusBytes - (CopiesOfWrite * (_admittedBytes - countedBytes));
+        return bytesLeft > 0 || (surplusBytes > 0 && -bytesLeft < node.Files.Account.Balance.UnitBytes / OverdraftPart);
+    }
 
     private void HelpFollowers(GroupId group, IReplica leader)
     {

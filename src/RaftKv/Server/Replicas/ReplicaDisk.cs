@@ -60,7 +60,7 @@ internal sealed class ReplicaDisk<TResult>(
         && replica.Applied > _lastEarlyCut && !replica.Owner.KeepsLog
         && Account.Balance.CallsForSnapshot(Share, isUrgent: CannotReceive);
 
-    /// <summary>Whether a follower must drop these entries. Those without a command are short, and always fit.</summary>
+    /// <summary>Whether a follower must drop these entries. Those without a command always fit.</summary>
     public bool Refuses(ReadOnlySpan<LogEntry> entries)
     {
         if (Account.IsAmple && !replica.Owner.IsScratchFull)
