@@ -150,4 +150,5 @@ spec:
     - metadata: { name: data }
       spec:
         accessModes: [ReadWriteOnce]
+        # The default quota at 1 GiB of memory needs 3.6 GB: see "Choose the disk" in docs/operate/sizing.md.
         resources: { requests: { storage: 10Gi } }

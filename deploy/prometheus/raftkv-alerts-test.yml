@@ -147,6 +147,26 @@ tests:
           - exp_labels: { severity: warning, job: raftkv }
             exp_annotations: { summary: "Nobody has read a whole backup from any node for two days" }
 
+  - name: a disk fills, while files that the node can delete do not count
+    interval: 1m
+    input_series:
+      - { series: 'raftkv_disk_needed_bytes{job="raftkv",instance="a",disk="data"}', values: "100x30" }
+      - { series: 'raftkv_disk_free_bytes{job="raftkv",instance="a",disk="data"}', values: "90x30" }
+      - { series: 'raftkv_disk_reclaimable_bytes{job="raftkv",instance="a",disk="data"}', values: "120x10 60x9 0x9" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvDiskNearlyFull }
+      - { eval_time: 20m, alertname: RaftKvDiskFull }
+      - eval_time: 20m
+        alertname: RaftKvDiskNearlyFull
+        exp_alerts:
+          - exp_labels: { severity: warning, job: raftkv, instance: a, disk: data }
+            exp_annotations: { summary: "The data disk of a will soon be too small" }
+      - eval_time: 25m
+        alertname: RaftKvDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv, instance: a, disk: data }
+            exp_annotations: { summary: "The data disk of a has hardly any room for more data" }
+
   - name: keys fill the memory, but long values can move to the disk
     interval: 1m
     input_series:

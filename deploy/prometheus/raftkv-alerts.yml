@@ -76,6 +76,25 @@ groups:
         annotations:
           summary: "A write has waited for the disk of {{ $labels.instance }} for {{ $value | humanizeDuration }}"
 
+      - alert: RaftKvDiskNearlyFull
+        expr: >-
+          raftkv_disk_free_bytes{job="raftkv"} + raftkv_disk_reclaimable_bytes{job="raftkv"}
+          < 2 * raftkv_disk_needed_bytes{job="raftkv"}
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The {{ $labels.disk }} disk of {{ $labels.instance }} will soon be too small"
+
+      - alert: RaftKvDiskFull
+        # A full store hovers around the limit, as its log grows and is cut.
+        expr: >-
+          raftkv_disk_free_bytes{job="raftkv"} + raftkv_disk_reclaimable_bytes{job="raftkv"}
+          < 1.2 * raftkv_disk_needed_bytes{job="raftkv"}
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "The {{ $labels.disk }} disk of {{ $labels.instance }} has hardly any room for more data"
+
       - alert: RaftKvDiskSlow
         expr: >-
           histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job="raftkv"}[5m])) > 0.05

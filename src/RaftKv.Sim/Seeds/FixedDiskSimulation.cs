@@ -25,6 +25,9 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     /// <summary>A client that compacts by itself does so after this many writes, which fit its history.</summary>
     private const int WritesPerCompaction = 8;
 
+    /// <summary>The election timeouts after which a repaired cluster has a leader that hears all members.</summary>
+    private const int TimeoutsToSettle = 12;
+
     /// <summary>The election timeouts within which a store must notice that it has space again.</summary>
     private const int TimeoutsToResume = 30;
 
@@ -66,7 +69,8 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
             Put(client, key % Keys);
         Overfill(client);
         run.Repair(Cluster.Hosts);
-        _world.Sleep(TimeoutsToResume * configuration.ElectionTimeout);
+        _world.Sleep(TimeoutsToSettle * configuration.ElectionTimeout);
+        Disarm();
         var refusal = Overfill(client);
         Require($"{refusal}".Contains("the disk of node", StringComparison.Ordinal), $"a full store says: {refusal}");
         Cluster.Situations.Reach(Situation.StoreFillsDisks);
@@ -91,7 +95,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         _writes += 2;
         if (_settings.RaisesAlarms && _writes % WritesPerCompaction == 0)
             client.Compact();
-        _world.Sleep(configuration.ElectionTimeout / 8);
+        _world.Sleep(configuration.ElectionTimeout / 12);
         return refusal;
     }
 
@@ -112,8 +116,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         {
             Require(attempt < TimeoutsToResume, $"after the deletions, the store still says: {refusal}");
             _world.Sleep(configuration.ElectionTimeout);
-            foreach (var leader in Cluster.Leaders.ToArray())
-                leader.Post(DisarmAsync);
+            Disarm();
         }
 
         for (var key = 0; key < Keys / 2; key += 2)
@@ -129,6 +132,12 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         Require(hasSettled, $"after the deletions, {Cluster.Unsettled()}; {Cluster.DescribeFollowers()}");
         var keys = Cluster.Leaders.First().Server!.StateMachine.KeyCount;
         Require(keys == client.Keys.Count, $"the store has {keys} keys, but has acknowledged {client.Keys.Count}");
+    }
+
+    private void Disarm()
+    {
+        foreach (var leader in Cluster.Leaders.ToArray())
+            leader.Post(DisarmAsync);
     }
 
     private static async Task DisarmAsync(KvServer leader)

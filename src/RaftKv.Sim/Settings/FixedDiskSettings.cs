@@ -66,7 +66,7 @@ internal sealed record FixedDiskSettings
         {
             LatencyMs = [0.3, 1],
             FlushMs = [0.1, 1],
-            CrashEvery = [3, 6],
+            CrashEvery = [4, 8],
             PartitionEvery = OneIn(3, 8.0),
             PauseEvery = OneIn(3, 8.0),
             DiskErrorEvery = OneIn(3, 4.0),

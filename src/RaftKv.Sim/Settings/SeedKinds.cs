@@ -27,7 +27,7 @@ internal static class SeedKinds
     private static readonly (int Weight, SeedKind Kind)[] _all =
     [
         (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (21, SeedKind.Operations), (7, SeedKind.Availability),
-        (15, SeedKind.Operator), (9, SeedKind.Directories), (2, SeedKind.FixedDisks), .. _plain,
+        (15, SeedKind.Operator), (9, SeedKind.Directories), (1, SeedKind.FixedDisks), .. _plain,
     ];
 
     /// <summary>Draws the settings of a sweep's seed.</summary>

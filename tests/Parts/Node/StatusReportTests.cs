@@ -134,6 +134,21 @@ public sealed class StatusReportTests
     }
 
     [Fact]
+    public void The_report_shows_each_disk_and_warns_of_one_without_twice_the_needed_space()
+    {
+        Answer("a:1", Server(1, Role.Leader) with { Disk = new DiskSpace(900_000_000, 500_000_000, 100_000_000) });
+        Answer("b:1", Server(2, Role.Follower) with { Disk = new DiskSpace(800_000_000, 500_000_000, 100_000_000) });
+
+        Assert.Equal(
+            [
+                "node 1: the disk has 900 MB free; the node needs 500 MB, and can reclaim 100 MB",
+                "node 2: the disk has 800 MB free; the node needs 500 MB, and can reclaim 100 MB; enlarge the disk, or "
+                + "delete keys",
+            ],
+            _report.Remarks().SkipLast(1));
+    }
+
+    [Fact]
     public void The_report_warns_when_the_store_is_nearly_full()
     {
         Answer("a:1", Server(1, Role.Leader) with { StoreBytes = 41 << 20, MaxStoreBytes = 120 << 20 });

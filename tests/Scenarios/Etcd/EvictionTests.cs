@@ -117,6 +117,21 @@ public sealed class EvictionTests
     }
 
     [Fact]
+    public void Values_stay_in_memory_while_the_disk_is_full_and_move_when_it_has_room() => RunFull(async member =>
+    {
+        _file.IsFull = true;
+        _file.ErrorCode = 28;
+        await member.FillAsync("more", keys: 300, ValueBytes);
+        Assert.True(ExcessBytes > 0);
+
+        _file.IsFull = false;
+        await member.Rig.SleepAsync(2 * member.Server.Replica.Raft.Options.ElectionTimeout);
+
+        Assert.False(member.Server.Replica.IsStopped);
+        Assert.InRange(ExcessBytes, long.MinValue, 0);
+    });
+
+    [Fact]
     public void A_closed_shard_lets_go_of_its_values_in_several_turns() => Run(
         async member =>
         {

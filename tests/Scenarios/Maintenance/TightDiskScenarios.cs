@@ -31,7 +31,7 @@ public sealed class TightDiskScenarios
         Assert.StartsWith($"{leader.Address} gives no backup", refusal.Message);
         Assert.Contains($"about {leader.Server!.StateMachine.StateBytes} bytes", refusal.Message);
         Assert.True(refusal.AcceptsClient);
-        Assert.All(nodes, node => Assert.Contains("no room for a backup", $"{node.LastWarning?.Line}"));
+        Assert.Equal(3, lab.Warnings.Count(line => line.Contains("no room for a backup", StringComparison.Ordinal)));
         Assert.DoesNotContain("etcdctl", refusal.Message);
         LeaveFree(leader, 1 << 20);
         lab.Ask(nodes, async clerk =>
@@ -50,9 +50,9 @@ public sealed class TightDiskScenarios
 
     [Theory]
     [InlineData(100_000, true)]
-    [InlineData(70_000, false)]
-    [InlineData(30_000, true)]
-    public void A_backup_takes_only_room_that_the_next_segment_cannot_use(int freeBytes, bool isMade) => Run(lab =>
+    [InlineData(40_000, true)]
+    [InlineData(25_000, false)]
+    public void A_backup_leaves_some_room_for_the_log(int freeBytes, bool isMade) => Run(lab =>
     {
         var nodes = Fill(lab, 1, _value);
         LeaveFree(nodes[0], freeBytes);
@@ -66,7 +66,8 @@ public sealed class TightDiskScenarios
     public void A_backup_of_small_keys_needs_less_room_than_their_memory() => Run(lab =>
     {
         var nodes = Fill(lab, 1, "v");
-        LeaveFree(nodes[0], nodes[0].Server!.StateMachine.StateBytes / 2);
+        // The log keeps about 5 KB.
+        LeaveFree(nodes[0], nodes[0].Server!.StateMachine.StateBytes);
 
         lab.Save(nodes);
 
@@ -81,6 +82,7 @@ public sealed class TightDiskScenarios
         Put(lab, nodes, "before");
         LeaveFree(nodes[0], 5000);
         Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
+        LeaveFree(nodes[0], 1 << 20);
         Put(lab, nodes, "after");
 
         TakeSnapshot(lab, nodes[0]);
@@ -105,6 +107,7 @@ public sealed class TightDiskScenarios
         node.Size.Measured += Shrink;
         Assert.Throws<ClerkRefusedException>(() => lab.Save(nodes));
         node.Size.Measured -= Shrink;
+        LeaveFree(node, 1 << 20);
         Put(lab, nodes, "after");
 
         TakeSnapshot(lab, node);
@@ -133,6 +136,7 @@ public sealed class TightDiskScenarios
         TakeSnapshot(lab, nodes[0]);
 
         Assert.Same(running, nodes[0].Node);
+        Assert.Single(nodes[0].Files.WholeSnapshotsOf(GroupId.First));
     });
 
     [Fact]
@@ -152,7 +156,7 @@ public sealed class TightDiskScenarios
 
         lab.Sleep(5_000);
         Assert.Same(running, target.Node);
-        Assert.Contains(lab.Warnings, line => line.Contains("until its disk has more room", StringComparison.Ordinal));
+        Assert.Contains(lab.Warnings, line => line.Contains("no room for the leader's", StringComparison.Ordinal));
         LeaveFree(target, 1 << 20);
         finishMove();
         Assert.Contains(KnownCluster.ServersOf(target), server => server.StateMachine.KeyCount == Keys);

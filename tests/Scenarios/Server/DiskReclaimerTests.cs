@@ -98,6 +98,8 @@ public sealed class DiskReclaimerTests
         Assert.NotNull(await _server.Disk.ReclaimAsync());
 
         _failsToCreateFiles = false;
+        _freeBytes = long.MaxValue;
+        await _server.Node.Files.Account.MeasureAsync();
         await _clerk.ExecuteAsync(KvRequest.Put("later", "v"));
         _server.Replica.Snapshots.TakeNow();
         await rig.SleepAsync(Rig.Moment);

@@ -1,9 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
+using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
@@ -62,109 +64,64 @@ public sealed class LogSpillTests
         Assert.Empty(await lab.ListSpillAsync());
     });
 
-    [Fact]
-    public void The_spill_gives_its_room_to_the_next_snapshot() => Run(async lab =>
-    {
-        using var hold = await lab.BeginRestoreAsync();
-        await lab.WriteAsync(Keys / 2);
-        Assert.NotEmpty(await lab.ListSpillAsync());
-
-        lab.FreeBytes = Keys * ValueBytes / 10;
-        await lab.WriteAsync(Keys / 5);
-
-        Assert.Empty(await lab.ListSpillAsync());
-        Assert.True(lab.HasLogged("the disk has no room for them"));
-    });
-
-    [Fact]
-    public void The_spill_gives_its_room_to_the_snapshot_of_another_group() => Run(async lab =>
-    {
-        using var hold = await lab.BeginRestoreAsync();
-        await lab.WriteAsync(Keys / 2);
-        var other = await lab.StartOtherGroupAsync(lab.Leader.Raft.Id);
-        other.Snapshots.TakeNow();
-        await lab.Rig.SleepAsync(_timeout);
-        Assert.NotEmpty(await lab.ListSpillAsync());
-
-        lab.FreeBytes = 0;
-        other.Snapshots.TakeNow();
-        await lab.Rig.SleepAsync(_timeout);
-
-        Assert.Empty(await lab.ListSpillAsync());
-    });
-
-    [Fact]
-    public void The_spill_gives_its_room_to_a_snapshot_that_another_group_receives() => Run(async lab =>
-    {
-        using var hold = await lab.BeginRestoreAsync();
-        await lab.WriteAsync(Keys / 2);
-        var self = lab.Leader.Raft.Id;
-        var sender = lab.Follower.Raft.Id;
-        var other = await lab.StartOtherGroupAsync(self, sender);
-        var term = other.Raft.Term.Next;
-        var chunk = new InstallSnapshot(new SnapshotId(new LogIndex(100), term), 0, 1000, new byte[10]);
-        Assert.NotEmpty(await lab.ListSpillAsync());
-
-        lab.FreeBytes = 0;
-        other.Receive(new Message(sender, self, term, Message.NoNumber, chunk));
-        await lab.Rig.SleepAsync(_timeout);
-
-        Assert.Empty(await lab.ListSpillAsync());
-    });
-
     [Theory]
-    [InlineData(1, true)]
-    [InlineData(LargeState.Bytes / 10, false)]
-    public void The_spill_outlasts_only_small_changes_of_a_large_group(long bytes, bool outlasts) => Run(async lab =>
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_spill_gives_way_only_to_a_snapshot_that_needs_its_room(bool isTight) => Run(async lab =>
     {
         using var hold = await lab.BeginRestoreAsync();
         await lab.WriteAsync(Keys / 2);
-        var other = await lab.StartOtherGroupAsync(lab.Leader.Raft.Id);
-        other.Snapshots.TakeNow();
-        await lab.Rig.SleepAsync(_timeout);
+        var other = await lab.StartOtherGroupAsync();
         await other.ProposeAsync(new byte[1]);
+        await lab.LeaveFreeAsync(isTight ? OtherState.Bytes * 9 / 10 : OtherState.Bytes * 4);
 
-        lab.FreeBytes = LargeState.Bytes / 20;
-        lab.OtherState.ChangedBytes = bytes;
         other.Snapshots.TakeNow();
-        await lab.Rig.SleepAsync(_timeout);
+        await lab.Rig.SleepAsync(Rig.Moment);
 
         Assert.Equal(other.Applied, other.Snapshots.Newest.Index);
-        Assert.Equal(outlasts, (await lab.ListSpillAsync()).Any());
+        Assert.Equal(isTight, lab.HasLogged("the disk has no room for them"));
+        Assert.Equal(isTight, !(await lab.ListSpillAsync()).Any());
     });
 
     [Fact]
-    public void The_spill_leaves_the_room_that_the_unfinished_snapshot_of_another_group_needs() => Run(async lab =>
+    public void A_damaged_spill_costs_the_follower_another_snapshot_and_the_leader_nothing() => Run(async lab =>
     {
-        using var hold = await lab.BeginRestoreAsync();
-        var other = await lab.StartOtherGroupAsync(lab.Leader.Raft.Id);
-        lab.HoldsNextOpen = true;
-        other.Snapshots.TakeNow();
-
-        lab.FreeBytes = LargeState.Bytes;
-        await lab.WriteAsync(Keys / 2);
-
-        Assert.True(other.Snapshots.IsSaving);
-        Assert.Empty(await lab.ListSpillAsync());
-    });
-
-    [Fact]
-    public void The_leader_names_a_follower_while_it_needs_snapshot_after_snapshot() => Run(async lab =>
-    {
-        lab.FreeBytes = 0;
+        var leader = lab.Leader;
         using (await lab.BeginRestoreAsync())
         {
-            Assert.False(lab.Status.RepeatsSnapshots);
-            lab.Follower.Snapshots.Delay = () => lab.Rig.SleepAsync(_timeout);
+            await lab.WriteAsync(Keys);
+            foreach (var file in lab.LeadersFiles.Where(file => file.Name.EndsWith(".0.tmp", StringComparison.Ordinal)))
+                file.FlipBit(file.Length / 2, 0);
         }
 
-        for (var write = 0; write < 10 * Keys && !lab.Status.RepeatsSnapshots; write++)
-            await lab.WriteAsync(1);
-
-        Assert.True(lab.Status.RepeatsSnapshots);
         await lab.CatchUpAsync();
-        Assert.False(lab.Status.RepeatsSnapshots);
+
+        Assert.False(leader.IsStopped);
+        Assert.True(lab.HasLogged("the checksum of spilled entries is wrong"));
+        Assert.Equal(2, lab.Restores);
     });
+
+    [Fact]
+    public void The_leader_names_a_follower_while_it_needs_snapshot_after_snapshot() => Run(
+        async lab =>
+        {
+            using (await lab.BeginRestoreAsync())
+            {
+                Assert.False(lab.Status.RepeatsSnapshots);
+                lab.Follower.Snapshots.Delay = () => lab.Rig.SleepAsync(_timeout);
+            }
+
+            for (var write = 0; write < 10 * Keys && !lab.Status.RepeatsSnapshots; write++)
+                await lab.WriteAsync(1);
+
+            Assert.True(lab.Status.RepeatsSnapshots);
+            await lab.CatchUpAsync();
+            Assert.False(lab.Status.RepeatsSnapshots);
+        },
+        options => options with
+        {
+            Replica = options.Replica with { Raft = options.Replica.Raft with { Sizes = new() { SpilledStates = 0 } } },
+        });
 
     [Fact]
     public void A_transfer_keeps_its_snapshot_while_it_waits_for_the_rate_limit() => Run(
@@ -190,24 +147,17 @@ public sealed class LogSpillTests
             await test(lab);
         });
 
-    /// <summary>Claims far more bytes than its snapshots have.</summary>
-    private sealed class LargeState : IStateMachine<bool>
+    private sealed class OtherState : IStateMachine<bool>
     {
-        public const long Bytes = 100 * Keys * ValueBytes;
+        public const long Bytes = Keys * ValueBytes;
 
         public long StateBytes => Bytes;
-
-        public long ChangedBytes { get; set; }
-
-        public bool CanCutChanges => true;
 
         public bool Apply(LogIndex index, ReadOnlyMemory<byte> command) => true;
 
         public bool Query(ReadOnlyMemory<byte> query) => true;
 
-        public ISnapshotCut Cut() => new PlainSnapshot(new byte[Keys * ValueBytes]);
-
-        public ISnapshotCut CutChanges() => new PlainSnapshot(new byte[ChangedBytes]);
+        public ISnapshotCut Cut() => new PlainSnapshot(new byte[Bytes]);
 
         public ISnapshotRestore BeginRestore() => new PlainSnapshot();
     }
@@ -218,6 +168,7 @@ public sealed class LogSpillTests
         private Clerk? _clerk;
         private NodeId _id;
         private int _writes;
+        private (IDisk Disk, long Bytes)? _tightDisk;
 
         public LateFollower(Rig rig, Func<KvServerOptions, KvServerOptions> configure)
         {
@@ -225,22 +176,14 @@ public sealed class LogSpillTests
             _cluster = new LabCluster(rig, 3)
             {
                 Configure = options => configure(WithSmallLog(LabCluster.WithTimeout(options, _timeout))),
-                Adapt = platform => platform with
-                {
-                    Disk = new Subdirectory(platform.Disk, Subdirectory.Root, BeforeOpenAsync),
-                    FreeDiskBytes = () => new(FreeBytes),
-                },
+                Adapt = platform => platform with { FreeDiskBytes = () => new(FreeBytesOf(platform.Disk)) },
             };
         }
 
         public Rig Rig { get; }
 
-        public long FreeBytes { get; set; } = long.MaxValue;
-
-        /// <summary>Whether the next opening of a file never ends.</summary>
-        public bool HoldsNextOpen { get; set; }
-
-        public LargeState OtherState { get; } = new();
+        public IEnumerable<SimFile> LeadersFiles => ((SimStorage)Rig.Host.Storage).Volume.Files.Values
+            .Where(file => file.Name.StartsWith(Subdirectory.PrefixOf($"{Leader.Raft.Id}"), StringComparison.Ordinal));
 
         public int Restores { get; private set; }
 
@@ -261,15 +204,24 @@ public sealed class LogSpillTests
         }
 
         /// <summary>Starts another group on the leader's node only.</summary>
-        public async Task<Replica<bool>> StartOtherGroupAsync(params NodeId[] voters)
+        public async Task<Replica<bool>> StartOtherGroupAsync()
         {
             var all = Leader.Raft.Configuration;
-            var members = all.Members.Where(member => voters.Contains(member.Id));
+            var members = all.Members.Where(member => member.Id == Leader.Raft.Id);
             var founders = new Configuration(members, all.HighestId, all.Founding);
             var options = LabCluster.OptionsOf(all.Find(Leader.Raft.Id)!.Value, founders);
-            var replica = await _cluster.Leader.Node.StartGroupAsync(new GroupId(1), options.Replica, OtherState);
+            var state = new OtherState();
+            var replica = await _cluster.Leader.Node.StartGroupAsync(new GroupId(1), options.Replica, state);
             await Rig.SleepAsync(_timeout);
             return replica;
+        }
+
+        /// <summary>Gives the leader's disk a size.</summary>
+        public async Task LeaveFreeAsync(long bytes)
+        {
+            var node = _cluster.Leader.Node;
+            _tightDisk = (node.Platform.Disk, LeadersFiles.Sum(file => file.Length) + bytes);
+            await node.Files.Account.MeasureAsync();
         }
 
         public Task StopFollowerAsync() => _cluster.StopAsync(_id.Value);
@@ -317,13 +269,9 @@ public sealed class LogSpillTests
         public bool HasLogged(string text) =>
             Rig.Lines.Exists(line => $"{line.State}".Contains(text, StringComparison.Ordinal));
 
-        private Task BeforeOpenAsync()
-        {
-            if (!HoldsNextOpen)
-                return Task.CompletedTask;
-            HoldsNextOpen = false;
-            return new TaskCompletionSource().Task;
-        }
+        private long FreeBytesOf(IDisk disk) => _tightDisk is var (tight, bytes) && tight == disk
+            ? bytes - LeadersFiles.Sum(file => file.Length)
+            : long.MaxValue;
 
         private static KvServerOptions WithSmallLog(KvServerOptions options) => options with
         {

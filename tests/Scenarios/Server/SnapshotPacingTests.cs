@@ -55,6 +55,7 @@ public sealed class SnapshotPacingTests
     [Fact]
     public void A_paced_command_enters_a_full_log_between_two_saves() => Rig.Run(async rig =>
     {
+        var freeBytes = long.MaxValue;
         var cluster = new LabCluster(rig, 1)
         {
             Configure = each => each with { Replica = each.Replica with { MaxLogBytes = 500 } },
@@ -69,6 +70,8 @@ public sealed class SnapshotPacingTests
         server.Replica.Notices.LeaderTurnEnded += new FlowLimits(server).TurnEnded;
         rig.Host.DiskFaults.LeastFlushTime = Rig.Ms(50);
         await clerk.PutAsync("k", "begins a snapshot" + new string('v', 1000));
+        // Only the backup's own measurement learns of this, after the command has been admitted.
+        freeBytes = 4_000;
         var backup = snapshots.TakeOptionalAsync();
         var paced = clerk.PutAsync("k", "paced");
         await rig.SleepAsync(Rig.Ms(10));
@@ -83,7 +86,7 @@ public sealed class SnapshotPacingTests
         async ValueTask<long> MeasureSlowlyAsync()
         {
             await rig.SleepAsync(Rig.Ms(1));
-            return 0;
+            return freeBytes;
         }
     });
 

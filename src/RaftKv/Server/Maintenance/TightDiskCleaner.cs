@@ -26,7 +26,7 @@ internal sealed class TightDiskCleaner(
         if (guard.LimitHistory())
             maintenance.ScheduleCheck();
         var oldestRevisionBytes = machine.SettledHistoryBytes - machine.CompactableBytes;
-        if (oldestRevisionBytes > machine.Sizes.FewChangedBytes && monitor.Shortage == DiskShortage.Lasting)
+        if (monitor.IsAboutToLast && oldestRevisionBytes > machine.Sizes.FewChangedBytes)
             _forgetting.Start(reclaimer.ForgetDeletedValuesAsync);
     }
 }

@@ -58,9 +58,12 @@ internal sealed partial class DiskMonitor
     /// <summary>Whether the node lacks space, and for how long.</summary>
     public DiskShortage Shortage =>
         SurplusBytes > 0 ? DiskShortage.None
-        : _isLasting ? DiskShortage.Lasting
         : IsReclaiming ? DiskShortage.Reclaiming
+        : _isLasting ? DiskShortage.Lasting
         : DiskShortage.Recent;
+
+    /// <summary>Whether the shortage lasts, or will after the next round.</summary>
+    public bool IsAboutToLast => _isLasting || _shortage.SteadyRounds >= SteadyRounds - 1;
 
     /// <summary>Says what the node waits for, and what to do; <see langword="null"/> if it does not wait.</summary>
     public string? Fault => Explain(FindWait(_node.Health.Needs));
@@ -99,6 +102,17 @@ internal sealed partial class DiskMonitor
             GroupsWithSpace = [.. groups.Where(group => Voters.LeadsWithSpace(group.Replica)).Select(each => each.Id)],
             WaitingGroups = [.. groups.Where(group => group.Replica.Disk.CannotReceive).Select(group => group.Id)],
         };
+    }
+
+    /// <summary>Forgets the shortage if there is space, so that the next one must last by itself.</summary>
+    /// <returns>Whether there is space.</returns>
+    public bool TryEndShortage()
+    {
+        if (SurplusBytes <= 0)
+            return false;
+        _shortage = default;
+        _isLasting = false;
+        return true;
     }
 
     /// <summary>Measures the disk, unless the last round still waits for it, and acts on the result.</summary>
@@ -164,18 +178,12 @@ internal sealed partial class DiskMonitor
 
     private void CountShortage()
     {
+        if (TryEndShortage() || IsReclaiming)
+            return;
         var balance = _account.Balance;
-        if (Shortage == DiskShortage.None)
-        {
-            _shortage = default;
-            _isLasting = false;
-        }
-        else if (!IsReclaiming)
-        {
-            var isSteady = Math.Abs(balance.FreeBytes - _shortage.FreeBytes) <= balance.FloorBytes;
-            _shortage = (_shortage.Rounds + 1, isSteady ? _shortage.SteadyRounds + 1 : 1, balance.FreeBytes);
-            _isLasting |= _shortage.SteadyRounds >= SteadyRounds || _shortage.Rounds >= MostRecentRounds;
-        }
+        var isSteady = Math.Abs(balance.FreeBytes - _shortage.FreeBytes) <= balance.FloorBytes;
+        _shortage = (_shortage.Rounds + 1, isSteady ? _shortage.SteadyRounds + 1 : 1, balance.FreeBytes);
+        _isLasting |= _shortage.SteadyRounds >= SteadyRounds || _shortage.Rounds >= MostRecentRounds;
     }
 
     private void Describe()
@@ -207,7 +215,7 @@ internal sealed partial class DiskMonitor
         foreach (var replica in Replicas)
             replica.Disk.SpaceFreed();
         // The leader may be holding writes back until it hears of this space.
-        if (!_account.IsAmple && !_account.IsFreeing && _account.HasRounds)
+        if (!_account.IsAmple && !_account.IsFreeing && _account.HasRounds && TryEndShortage())
             _node.Reports.Send();
     }
 

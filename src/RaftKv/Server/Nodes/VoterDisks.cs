@@ -27,7 +27,13 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     public long EndedBytes { get; private set; }
 
     /// <summary>Counts a write from its proposal on, because no report has it yet.</summary>
-    public void Admit(long bytes) => _admittedBytes += bytes;
+    public void Admit(long bytes)
+    {
+        _admittedBytes += bytes;
+        // The write may use up space that a deletion has freed since the last round.
+        if (own.IsAboutToLast)
+            own.TryEndShortage();
+    }
 
     /// <summary>Notes that such a write has its outcome.</summary>
     public void End(long bytes) => EndedBytes += bytes;

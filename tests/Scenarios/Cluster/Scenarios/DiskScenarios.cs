@@ -48,8 +48,22 @@ public sealed class DiskScenarios
         FailDisk(faults => faults.NextFlushFails = true, faults => faults.NextFlushFails = false);
 
     [Fact]
-    public void A_server_with_a_full_disk_stops() =>
-        FailDisk(faults => faults.CapacityBytes = 0, faults => faults.CapacityBytes = long.MaxValue);
+    public void A_server_with_a_full_disk_waits_and_then_catches_up() => LedgerLab.Run(
+        3,
+        lab =>
+        {
+            Agree(lab, commands: 3);
+            var victim = lab.Random(3);
+            var faults = lab.Disks[victim].Volume.Faults;
+            faults.CapacityBytes = 0;
+            for (var command = 0; command < 30; command++)
+                lab.One(lab.Fresh(), 2, retry: true, CommandBytes);
+            Assert.NotNull(lab.RaftOf(victim));
+
+            faults.CapacityBytes = long.MaxValue;
+            lab.OneOnAll();
+        },
+        _options);
 
     [Fact]
     public void A_disk_that_hangs_for_30_s_does_not_delay_other_servers() => KvLab.Run(3, lab =>

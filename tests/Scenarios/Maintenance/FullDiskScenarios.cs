@@ -1,0 +1,104 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Cluster;
+using Xunit;
+using static RaftKv.Scenarios.Maintenance.OperatorLab;
+
+namespace RaftKv.Scenarios.Maintenance;
+
+/// <summary>Members whose disks are full. A segment has 4 KiB, and all keys together about 40 KB.</summary>
+public sealed class FullDiskScenarios
+{
+    private const int ValueBytes = 1000;
+    private const int StoreBytes = Keys * ValueBytes;
+
+    private static readonly string _value = new('v', ValueBytes);
+
+    [Fact]
+    public void A_leader_with_a_full_disk_stops_no_write_and_goes_on_when_it_has_room() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3);
+        var full = LeaderOf(nodes);
+        var running = full.Node;
+        LeaveFree(full, 0);
+
+        lab.PutAll(nodes, _value);
+        lab.Sleep(2_000);
+
+        Assert.NotSame(full, LeaderOf(nodes));
+        Assert.Contains("its disk has no room for", Assert.Single(full.Server!.Node.Health.Faults));
+        Assert.False(IsReady(full));
+        LeaveFree(full, 100 * StoreBytes);
+        lab.Await("the catch-up", () => full.Server!.Replica.Applied == LeaderOf(nodes).Server!.Replica.Applied);
+        lab.Sleep(2_000);
+        Assert.True(IsReady(full));
+        Assert.Same(running, full.Node);
+    });
+
+    [Fact]
+    public void A_passing_shortage_on_all_disks_only_delays_a_write() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3);
+        Array.ForEach(nodes, node => LeaveFree(node, 0));
+        lab.Sleep(400);
+
+        var finish = lab.Begin(nodes, async clerk => await clerk.PutAsync("new", _value));
+        lab.Sleep(400);
+        Assert.Equal(Keys, LeaderOf(nodes).Server!.StateMachine.KeyCount);
+        Array.ForEach(nodes, node => LeaveFree(node, 100 * StoreBytes));
+
+        finish();
+    });
+
+    [Fact]
+    public void A_directory_without_room_for_a_snapshot_starts_and_recovers_by_deletions() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 1);
+        LeaveFree(nodes[0], StoreBytes * 3 / 4);
+        nodes[0].Serve();
+
+        var refusal = Assert.Throws<KvRejectedException>(() => lab.PutAll(nodes, _value));
+        Assert.Equal(KvReason.StoreFull, refusal.Refusal!.Reason);
+        Assert.Contains("the disk of node 1", refusal.Message);
+        lab.Ask(nodes, async clerk => await clerk.ExecuteAsync(KvRequest.DeleteRange(new KvScan { Prefix = "key" })));
+        lab.Sleep(5_000);
+
+        lab.Ask(nodes, async clerk => await clerk.PutAsync("new", _value));
+    });
+
+    [Fact]
+    public void A_small_store_on_a_small_disk_gives_up_its_history_and_takes_all_overwrites() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 1, diskBytes: 5 * StoreBytes);
+
+        for (var pass = 0; pass < 8; pass++)
+            lab.PutAll(nodes, _value);
+
+        Assert.InRange(nodes[0].Server!.StateMachine.HistoryBytes, 1, 2 * StoreBytes);
+    });
+
+    private static Machine[] Fill(OperatorLab lab, int members, long diskBytes = long.MaxValue)
+    {
+        lab.SegmentBytes = 4096;
+        var nodes = lab.Found(members);
+        Array.ForEach(nodes, node => node.Size.FixedBytes = diskBytes);
+        lab.Sleep(2_000);
+        lab.PutAll(nodes, _value);
+        lab.Sleep(1_000);
+        return nodes;
+    }
+
+    private static Machine LeaderOf(Machine[] nodes) =>
+        nodes.MaxBy(node => node.Server?.Replica.Raft.Role == Role.Leader)!;
+
+    private static bool IsReady(Machine node)
+    {
+        var isReady = false;
+        node.Post(async server => isReady = (await server.Node.Health.CheckAsync()).IsHealthy);
+        return isReady;
+    }
+
+    private static void LeaveFree(Machine node, long bytes) =>
+        node.Size.FixedBytes = node.Disk.Volume.UsedBytes + bytes;
+}
