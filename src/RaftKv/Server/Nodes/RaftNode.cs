@@ -77,7 +77,7 @@ public sealed class RaftNode : IDisposable
         _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
-        Reports = new NodeReports(this);
+        Reports = new DiskReports(this);
         Register(ServiceId.Reports, Reports);
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
@@ -114,6 +114,8 @@ public sealed class RaftNode : IDisposable
 
     internal MemoryAccount Memory { get; }
 
+    internal Dictionary<GroupId, IReplica>.ValueCollection Replicas => _groups.Values;
+
     internal int GroupCount => _groups.Count;
 
     internal int LedGroupCount => _groups.Values.Count(replica => replica.Raft.Role == Role.Leader);
@@ -148,7 +150,7 @@ public sealed class RaftNode : IDisposable
 
     internal HeapMonitor Heap { get; }
 
-    internal NodeReports Reports { get; }
+    internal DiskReports Reports { get; }
 
     internal AuditLog Audit { get; }
 
@@ -237,7 +239,6 @@ public sealed class RaftNode : IDisposable
         {
             MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
             NodesReturn = _options.NodesReturn,
-            ReplicasOfNode = _groups.Values,
             WhyUnreachable = Links.WhyUnreachable,
             TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
             MayApply = entry => !keepsIncarnation || _incarnation?.MayApply(entry) != false,

@@ -16,7 +16,7 @@ public sealed partial class Replica<TResult>
 
     LogSpill IReplica.Spill => Spill;
 
-    long IReplica.UnsavedSnapshotBytes => Snapshots.UnsavedBytes;
+    IReplicaDisk IReplica.Disk => Disk;
 
     bool IReplica.KeepsEntriesForFollower => !MissedEntries.IsSnapshotCheap(_machine.StateBytes, _options)
         && _raft.Followers.Any(each => _raft.ReliesOnThisLeader(each, _peers.WhyUnreachable(each.Id) is null));
@@ -86,6 +86,8 @@ public sealed partial class Replica<TResult>
             _stall.TurnEnded();
             if (Storage.MustMoveLog && !_stopped)
                 Storage.MoveLog();
+            if (!_stopped)
+                Disk.TurnEnded();
             if (!_stopped)
             {
                 Owner.CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);

@@ -32,7 +32,10 @@ internal sealed class SnapshotInstaller<TResult>(
         if (replica.IsStopped)
             return;
 
-        var restore = new ReplicaRestore(machine.BeginRestore(), () => replica.State.Enter(StateStage.Loaded));
+        var restore = new ReplicaRestore(machine.BeginRestore(), () => replica.State.Enter(StateStage.Loaded))
+        {
+            Pause = WaitForScratchAsync,
+        };
         _restore = restore;
         await persister.RestoreSnapshotAsync(snapshot, restore);
         await snapshots.Delay();
@@ -44,6 +47,12 @@ internal sealed class SnapshotInstaller<TResult>(
         replica.State.Enter(StateStage.Consistent);
         snapshots.NoteInstalled(snapshot);
         replica.Restored(snapshot);
+    }
+
+    private async Task WaitForScratchAsync()
+    {
+        while (replica.Owner.IsScratchFull && !replica.IsStopped)
+            await replica.NextTurn.WaitAsync();
     }
 
     private async Task DropStateAsync()
