@@ -115,15 +115,9 @@ internal static class Convergence
         var running = host.Shards.Select(server => server.Group);
         if (!running.SequenceEqual(wanted))
             return $"{node} runs [{string.Join(", ", running)}], but the map wants [{string.Join(", ", wanted)}]";
-        var quota = host.Options.KeyValue.Limits.MaxStoreBytes;
-        var free = quota - host.Shards.Sum(Bytes);
-        if (quota > 0 && host.Shards.Any(own => own.Limits.MaxStoreBytes != Math.Max(1, free + Bytes(own))))
-            return $"the shards of {node} do not share its quota of {quota} bytes";
         string? kept = null;
         _ = FindKeptAsync();
         return kept;
-
-        static long Bytes(KvServer shard) => shard.StateMachine.MemoryBytes;
 
         // The storage is open, so this completes at once.
         async Task FindKeptAsync() =>

@@ -44,6 +44,9 @@ internal sealed class SimCluster
         // A grown store needs all these, and a spare one.
         if (configuration.Operator is { Grows: true })
             AddMachine();
+        // A further node joins an uneven one.
+        if (configuration.Operator is { IsUneven: true })
+            AddMachine();
         Current.Nodes.AddRange(_machines.Take(configuration.Nodes));
         if (configuration.Operator is not null)
             return;

@@ -22,6 +22,7 @@ internal sealed class OperatorProcedures
     private readonly UnrestProcedures _unrest;
     private readonly LastingLearner _learner;
     private readonly GrownStoreProcedures _grown;
+    private readonly UnevenStoreProcedures _uneven;
 
     /// <summary>The procedures with their weights. Each returns false if the cluster is not fit for it.</summary>
     private readonly (int Weight, Func<bool> Run)[] _procedures;
@@ -58,7 +59,14 @@ internal sealed class OperatorProcedures
             (6, new ReplacementProcedures(_site, shards).Replace), (3, _grown.Shrink), (1, _grown.ChangeCopies),
             (2, new RestoreProcedures(_site, _backups).Restore), (1, new StatusProcedures(_site).Outage),
         ];
-        _procedures = _settings.Grows ? whenGrown : _settings.UsesEtcdFlags ? withFlags :
+        _uneven = new UnevenStoreProcedures(_site, shards);
+        (int, Func<bool>)[] whenUneven =
+        [
+            (2, _uneven.Fill), (3, _uneven.FillWithoutNode), (4, _uneven.Join),
+            (3, new ReplacementProcedures(_site, shards).Replace), (1, new RestoreProcedures(_site, _backups).Restore),
+        ];
+        _procedures = _settings.IsUneven ? whenUneven :
+            _settings.Grows ? whenGrown : _settings.UsesEtcdFlags ? withFlags :
         [
             (4, _backups.Save),
             (hasUsers ? 4 : 0, _backups.SaveWithoutRoot),
@@ -94,7 +102,9 @@ internal sealed class OperatorProcedures
             _flags.Certify();
         if (!foundsWithFlags)
             Found();
-        if (_settings.Grows)
+        if (_settings.IsUneven)
+            _uneven.Grow();
+        else if (_settings.Grows)
             _grown.Grow();
         _site.Health.Monitor.Start();
         _site.BeginFaults();
@@ -171,7 +181,9 @@ internal sealed class OperatorProcedures
             _learner.During(RunAnyInUnrest);
         else
             RunAny();
-        if (_settings.Grows)
+        if (_settings.IsUneven)
+            _uneven.RequireRoom();
+        else if (_settings.Grows)
             _grown.RequireRoom();
     }
 

@@ -32,7 +32,8 @@ internal sealed class ReplacementProcedures(Site site, ShardProcedures shards)
         Cluster.Nodes.Remove(lost);
         PassOn(lost.Id, machine);
         RestartOrphansOf(lost);
-        if (machine != lost && !isWiped && site.Often("returns"))
+        // In an uneven store, the node that returns may not be able to leave again.
+        if (machine != lost && !isWiped && !site.Configuration.Operator!.IsUneven && site.Often("returns"))
             LetReturn(lost);
         return true;
     }

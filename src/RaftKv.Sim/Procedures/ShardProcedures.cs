@@ -17,6 +17,9 @@ internal sealed class ShardProcedures(Site site)
 
     private bool IsGrown => site.Configuration.Operator!.Grows;
 
+    /// <summary>Whether the shards are all nearly empty or of one size, so that they are spread by number.</summary>
+    private bool GoesByNumber => !site.Configuration.Operator!.IsUneven;
+
     /// <summary>A key in a shard.</summary>
     public static string KeyIn(int shard, int shards) => Enumerable.Range(0, 1000).Select(number => $"s{number}")
         .First(key => shards == 0 || ShardMap.ShardOf(key, shards) == shard);
@@ -63,10 +66,21 @@ internal sealed class ShardProcedures(Site site)
         Start(machine);
         if (!site.HasFaults && !returns && site.Often("asks early"))
             site.Health.RequireFailure(machine, "shards", "it has not joined the store");
-        var map = Run("join", administrator => administrator.JoinAsync([new(machine.Id, machine.Address)]));
+        ShardMap? before = null;
+        var map = Run("join", JoinAsync);
         Nodes.Add(machine);
-        RequireBalance(map);
+        Promise.Placement.Require(
+            PromisedMoves.KeepsCopies(before!, map) && PromisedMoves.MovesOnlyTo(machine.Id, before!, map),
+            $"node {machine.Id} joins, and shards move to other nodes");
+        Promise.Placement.Require(
+            !GoesByNumber || PromisedMoves.HasItsPart(machine.Id, map), $"node {machine.Id} gets too few shards");
         site.Insist("the wait for the map", () => machine.Shards?.Map?.Version >= map.Version);
+
+        async Task<ShardMap> JoinAsync(ShardAdministrator administrator)
+        {
+            before ??= await administrator.ReadAsync();
+            return await administrator.JoinAsync([new(machine.Id, machine.Address)]);
+        }
     }
 
     /// <summary>Runs <c>serve --join</c>. In a grown store, the node gets the address of one other node.</summary>
@@ -91,15 +105,21 @@ internal sealed class ShardProcedures(Site site)
     public void Leave(Machine machine)
     {
         site.Say($"lets node {machine.Id} at {machine.Address} leave the store");
+        var hadFaults = site.HasFaults;
         int[] others = [.. Nodes.Where(node => node != machine).Select(node => node.Id)];
         var before = Run("status", administrator => administrator.ReadAsync());
         foreach (var shard in site.Cluster.Stores.Where(shard => before.Shards[shard - 1].Count > others.Length))
-            Move(shard, others);
+            before = Move(shard, others);
         var map = Run("leave", administrator => administrator.LeaveAsync([machine.Id]));
         Promise.Placement.Require(
             map.Nodes.All(node => node.Id != machine.Id) && !map.Shards.Any(nodes => nodes.Contains(machine.Id)),
             $"node {machine.Id} has left, but is in the map");
-        RequireBalance(map);
+        Promise.Placement.Require(
+            PromisedMoves.KeepsCopies(before, map) && PromisedMoves.MovesOnlyFrom(machine.Id, before, map),
+            $"node {machine.Id} leaves, and shards move away from other nodes");
+        Promise.Placement.Require(
+            hadFaults || !GoesByNumber || PromisedMoves.FillsEmptiestNodes(before, map),
+            $"the shards of node {machine.Id} do not go to the nodes with the fewest");
         Configuration? controller = null;
         site.Insist("client members", async clerk => controller = await clerk.ChangeMembersAsync([]));
         if (controller!.Voters is [var only] && only == machine.Member.Id)

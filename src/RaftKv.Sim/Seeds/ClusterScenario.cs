@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "crossed",
+        "crossed", "shards", "grown",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -55,6 +55,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         "parts" => ((SeedConfiguration)settings).ChecksLeaks,
         "class" => ((SeedConfiguration)settings).HostsClass == true,
         "crossed" => ((SeedConfiguration)settings).IsCrossed,
+        "shards" => ((SeedConfiguration)settings).Shards > 0,
+        "grown" => ((SeedConfiguration)settings).Operator is { Grows: true },
         _ => base.HasFocus(settings, focus),
     };
 

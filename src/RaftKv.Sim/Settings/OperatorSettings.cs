@@ -52,6 +52,9 @@ internal sealed record OperatorSettings
     /// <summary>Whether the store outgrows its nodes; see <see cref="GrownStoreProcedures"/>.</summary>
     public bool Grows { get; init; }
 
+    /// <summary>Whether that store has a few large tags; see <see cref="UnevenStoreProcedures"/>.</summary>
+    public bool IsUneven { get; init; }
+
     /// <summary>Whether the nodes begin with <c>serve</c>, and get etcd's flags with their upgrade.</summary>
     public bool ChangesToEtcdFlags() => UsesEtcdFlags && FirstProtocol < ProtocolVersions.Supported.Newest;
 
@@ -121,7 +124,7 @@ internal sealed record OperatorSettings
             ValuesOnDisk = OneIn(3, SomeServers),
         };
         if (shards > 0 && choose.Choose("grows", 4) == 3)
-            return Grown(seed);
+            return Often(choose, "uneven") ? Uneven(Grown(seed)) : Grown(seed);
         if (hasEtcdClients)
             return EtcdSettings.ChoicesForOperator(seed, choose);
         return hasUsers ? OperationSettings.WithUsers(seed, choose) : seed;
@@ -149,6 +152,13 @@ internal sealed record OperatorSettings
         SegmentKilobytes = [64],
         SnapshotRate = [0],
         ValuesOnDisk = [0],
+    };
+
+    private static SeedChoices Uneven(SeedChoices grown) => grown with
+    {
+        Operator = grown.Operator! with { IsUneven = true },
+        Shards = UnevenStoreProcedures.Shards,
+        Limits = grown.Limits with { StoreBytes = [0, UnevenStoreProcedures.QuotaBytes] },
     };
 
     /// <summary>Leaves the members, the leadership and the shards to the operator.</summary>

@@ -6,6 +6,7 @@ using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Procedures;
 
 namespace RaftKv.Scenarios.Sharding;
 
@@ -13,9 +14,10 @@ namespace RaftKv.Scenarios.Sharding;
 internal sealed class GrownStore(OperatorLab lab, int shards)
 {
     private readonly SortedDictionary<int, Machine> _nodes = [];
+    private int _keys;
 
     /// <summary>The limit of each node's heap; 0: none.</summary>
-    public long HeapBytes { get; init; }
+    public long HeapBytes { get; set; }
 
     public KvOptions Options { get; init; } = new();
 
@@ -97,6 +99,45 @@ internal sealed class GrownStore(OperatorLab lab, int shards)
             }
         }
     });
+
+    /// <summary>Writes new keys to some shards at the same time, until each refuses or has got a number.</summary>
+    /// <returns>The messages of the refusals.</returns>
+    public List<string> Fill(int[] filled, int keys = 1_000)
+    {
+        List<string> refusals = [];
+        lab.Ask(Running, async clerk =>
+        {
+            foreach (var writer in filled.Select(shard => WriteAsync(clerk, shard)).ToArray())
+                await writer;
+        });
+        return refusals;
+
+        async Task WriteAsync(Clerk clerk, int shard)
+        {
+            try
+            {
+                for (var key = 0; key < keys; key++)
+                    await clerk.PutAsync($"{TagOf(shard)}{_keys++}", new string('v', 900));
+            }
+            catch (KvRejectedException full) when (full.Refusal?.Reason == KvReason.StoreFull)
+            {
+                refusals.Add(full.Message);
+            }
+        }
+    }
+
+    /// <summary>Puts the first shards on the given nodes.</summary>
+    public GrownStore Place(params int[][] places)
+    {
+        foreach (var (index, nodes) in places.Index())
+            Run(administrator => administrator.MoveAsync(index + 1, nodes), force: true);
+        lab.Sleep(3_000);
+        return this;
+    }
+
+    public string TagOf(int shard) => $"{{{ShardProcedures.KeyIn(shard, shards)}}}";
+
+    public long StoreBytesOn(int id) => _nodes[id].Shards!.Shards.Sum(shard => shard.UsedBytes);
 
     public long KeysBytesOn(int id) => _nodes[id].Server!.Node.Memory.BytesOf(MemoryUse.Keys);
 

@@ -17,7 +17,8 @@ internal sealed class CheckedStore
     public CheckedStore(SimWorld world, SeedConfiguration configuration, int shards = 0)
     {
         (_world, IsSharded) = (world, shards > 0);
-        Oracles = [.. new int[Math.Max(1, shards)].Select(_ => new StoreOracle(world, configuration, shards > 0))];
+        Func<long>? bytesOfShards = IsSharded ? () => Oracles!.Sum(oracle => oracle.PeakBytes) : null;
+        Oracles = [.. new int[Math.Max(1, shards)].Select(_ => new StoreOracle(world, configuration, bytesOfShards))];
     }
 
     public bool IsSharded { get; }

@@ -23,14 +23,16 @@ internal sealed class StoreOracle
     private readonly List<(KvEvent Event, TimeSpan At)> _changes = [];
     private readonly OrderedDictionary<string, List<CommittedWrite>> _writes = [];
     private readonly SortedDictionary<long, LeaseLife> _leases = [];
+    private readonly bool _sharesQuota;
 
     // The time of the log at a write, and of its call: the pair that limits later times most.
     private (long Ms, TimeSpan At)? _start;
 
-    public StoreOracle(SimWorld world, SeedConfiguration configuration, bool isShard = false)
+    public StoreOracle(SimWorld world, SeedConfiguration configuration, Func<long>? bytesOfShards = null)
     {
         (_world, _configuration, Sessions) = (world, configuration, new SessionModel(Fail));
-        Refusals = new ClerkRefusals(configuration, Sessions, isShard);
+        Refusals = new ClerkRefusals(configuration, Sessions, bytesOfShards);
+        _sharesQuota = bytesOfShards is not null && configuration.Storage.Limits.MaxStoreBytes > 0;
         var storage = configuration.Storage;
         Limits = storage.UnlikeServers == 0 ? [storage.Limits]
             : [storage.Limits, (storage with { UnlikeServers = -1 }).OptionsOf(new NodeId(1)).Limits];
@@ -66,6 +68,9 @@ internal sealed class StoreOracle
     public int Position => _states.Count - 1;
 
     public StoreState Present => _states[^1];
+
+    /// <summary>The largest size that a shard with a quota has had, with its sessions.</summary>
+    public long PeakBytes { get; private set; }
 
     /// <summary>The state with which the cluster began.</summary>
     public StoreState First => _states[0];
@@ -157,6 +162,8 @@ internal sealed class StoreOracle
         Sessions.Advance(state.NowMs);
         state = Run(state, command, result);
         _states.Add(state);
+        if (_sharesQuota)
+            PeakBytes = Math.Max(PeakBytes, state.Bytes + Sessions.MostBytes);
         if (before.BeganAt > 0 && state.Revision > before.Revision)
             _changes.AddRange(state.LastChanges().Select(change => (change, _world.Now)));
         if (state.Leases.Count < _leases.Count)

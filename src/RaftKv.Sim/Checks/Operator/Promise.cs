@@ -58,7 +58,11 @@ internal sealed record Promise(string Name, string Explanation)
 
     public static readonly Promise Room = new(
         "a node gets no more than it can hold",
-        "A command refuses a move that would fill a node. If it is forced, the node refuses what exceeds its heap.");
+        "A shard stops growing when one of its nodes is full, and a command refuses a move that would fill a node.");
+
+    public static readonly Promise Growth = new(
+        "a shard grows while its nodes have room",
+        "The nodes exchange their limits and the sizes of their shards. A full node stops only its own shards.");
 
     public static readonly Promise LostData = new(
         "a member that has lost its data does not start",

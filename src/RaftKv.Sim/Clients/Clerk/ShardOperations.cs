@@ -29,6 +29,9 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
     private int _changes;
     private bool _isOutgrowing;
 
+    private bool HasLimits =>
+        configuration.Operations!.MemoryBytes > 0 || configuration.Storage.Limits.MaxStoreBytes > 0;
+
     /// <summary>Records the maps among the commands of the controller.</summary>
     public void Applied(LogIndex index, KvCommand command, KvResult result)
     {
@@ -51,13 +54,15 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         var node = DrawNode(job);
         return ChangeAsync(
             job, $"let n{node} leave", administrator => administrator.LeaveAsync([node], job.Token),
-            (old, map) => Staying(map).SequenceEqual(Staying(old).Except([node])),
+            (old, map) => Staying(map).SequenceEqual(Staying(old).Except([node]))
+                && PromisedMoves.KeepsCopies(old, map) && PromisedMoves.MovesOnlyFrom(node, old, map),
             old => old.Shards.Any(nodes => nodes.Count > Staying(old).Except([node]).Count()));
     }
 
     public Task BalanceAsync(Job job) => ChangeAsync(
         job, "balance the shards", administrator => administrator.BalanceAsync(job.Token),
-        (old, map) => map.Nodes.SequenceEqual(old.Nodes), isImpossible: _ => false);
+        (old, map) => map.Nodes.SequenceEqual(old.Nodes) && PromisedMoves.KeepsCopies(old, map),
+        isImpossible: _ => false, filled: Staying);
 
     public Task MoveAsync(Job job)
     {
@@ -126,18 +131,7 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         job.Require(false, Property, "succeeds");
     }
 
-    private static IEnumerable<int> Staying(ShardMap map) =>
-        map.Nodes.Where(node => !node.IsLeaving).Select(node => node.Id);
-
-    /// <summary>Whether each shard has as many copies as before, on nodes that stay and have equal loads.</summary>
-    /// <remarks>A node that has not answered may have fewer shards than the others.</remarks>
-    private static bool IsBalanced(ShardMap old, ShardMap map, IEnumerable<int> silent)
-    {
-        var loads = Staying(map).ToDictionary(node => node, node => map.Shards.Count(nodes => nodes.Contains(node)));
-        return loads.Keys.Except(silent).All(node => loads[node] >= loads.Values.Max() - 1)
-            && loads.Values.Sum() == map.Shards.Sum(nodes => nodes.Count)
-            && map.Shards.Select(nodes => nodes.Count).SequenceEqual(old.Shards.Select(nodes => nodes.Count));
-    }
+    private static IEnumerable<int> Staying(ShardMap map) => PromisedMoves.Staying(map);
 
     private static string Text(ShardMap? map) => map is null ? "no map"
         : $"map {map.Version} with nodes {string.Join(' ', map.Nodes.Select(n => $"{n.Id}{(n.IsLeaving ? "-" : "")}"))}"
@@ -170,25 +164,25 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
 
     private Task JoinAsync(Job job, int node) => ChangeAsync(
         job, $"let n{node} join", administrator => administrator.JoinAsync([new(node, $"n{node}")], job.Token),
-        (old, map) => Staying(map).SequenceEqual(Staying(old).Union([node]).Order()),
-        isImpossible: _ => false);
+        (old, map) => Staying(map).SequenceEqual(Staying(old).Union([node]).Order())
+            && PromisedMoves.KeepsCopies(old, map) && PromisedMoves.MovesOnlyTo(node, old, map),
+        isImpossible: _ => false, filled: _ => [node]);
 
     private Task MoveAsync(Job job, int shard, int[] nodes) => ChangeAsync(
         job, $"move shard {shard} to nodes [{string.Join(' ', nodes)}]",
         administrator => administrator.MoveAsync(shard, nodes, job.Token),
         (old, map) => map.Nodes.SequenceEqual(old.Nodes) && map.Shards.Index().All(
             each => each.Item.SequenceEqual(each.Index == shard - 1 ? nodes : old.Shards[each.Index])),
-        old => shard > configuration.Shards || nodes.Length == 0 || nodes.Except(Staying(old)).Any(),
-        balances: false);
+        old => shard > configuration.Shards || nodes.Length == 0 || nodes.Except(Staying(old)).Any());
 
     private async Task ChangeAsync(
         Job job, string text, Func<ShardAdministrator, Task<ShardMap>> change, Func<ShardMap, ShardMap, bool> isDone,
-        Func<ShardMap, bool> isImpossible, bool balances = true)
+        Func<ShardMap, bool> isImpossible, Func<ShardMap, IEnumerable<int>>? filled = null)
     {
         job.Announce(text);
         var (first, changes, isAlone) = (Math.Max(0, _maps.Count - 1), ++_changes, _openChanges++ == 0);
-        // Without the administrator's check of their room, the nodes must protect themselves.
-        await using var administrator = new ShardAdministrator(job.Clerk) { Force = true };
+        // Without the administrator's check of their room, nodes with limits must protect themselves.
+        await using var administrator = new ShardAdministrator(job.Clerk) { Force = HasLimits };
         try
         {
             var map = await change(administrator);
@@ -214,8 +208,9 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
         bool IsDone((ShardMap Old, ShardMap Next) step)
         {
             var silent = configuration.Operations is { IsFaultFree: true } ? [] : administrator.Silent;
-            return isDone(step.Old, step.Next)
-                && (!balances || IsBalanced(step.Old, step.Next, silent.Select(node => node.Id)));
+            // Without limits, the few keys of a seed weigh nothing. A node that has not answered gets no shard.
+            var receivers = HasLimits || filled is null ? [] : filled(step.Next).Except(silent.Select(node => node.Id));
+            return isDone(step.Old, step.Next) && receivers.All(node => PromisedMoves.HasItsPart(node, step.Next));
         }
     }
 }
