@@ -49,7 +49,7 @@ public static class RaftKvServices
 
     /// <summary>
     /// Adds a check that reads a key. It fails if the store has no leader, or if the leader cannot be reached. Its
-    /// description then says why.
+    /// description then says why. With shards, it reports degraded while only some of them answer.
     /// </summary>
     /// <param name="checks">The health checks of a program with a <see cref="Clerk"/>.</param>
     /// <param name="name">The name of the check.</param>

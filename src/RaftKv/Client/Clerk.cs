@@ -84,6 +84,9 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     /// <summary>Whether an earlier answer has shown that the store has shards.</summary>
     internal bool HasShards => _shards.IsSharded;
 
+    /// <summary>The number of shards; 0 unless <see cref="HasShards"/>.</summary>
+    internal int ShardCount => _shards.ShardCount;
+
     /// <summary>The servers that the options name.</summary>
     internal IReadOnlyList<string> Endpoints => _options.Endpoints;
 

@@ -24,6 +24,10 @@ internal sealed class NodeCalls(NodePlatform platform, ClerkOptions options) : I
             : null;
     }
 
+    /// <summary>Sends any bytes to a service of a node, and returns those of its answer.</summary>
+    public Task<RpcResult> AskAsync(ShardNode node, Route route, ReadOnlyMemory<byte> request) =>
+        ChannelTo(node).CallAsync(route, request, options.AttemptTimeout, CancellationToken.None);
+
     /// <summary>Sends a request whose answer does not matter.</summary>
     public void Tell(ShardNode node, Route route, ReadOnlyMemory<byte> request) =>
         _ = ChannelTo(node).CallAsync(route, request, options.OperationTimeout, CancellationToken.None);

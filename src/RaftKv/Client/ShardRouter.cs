@@ -23,6 +23,9 @@ internal sealed class ShardRouter(NodePlatform platform, ClerkOptions options, C
     /// <summary>Whether the store is known to have shards. Any thread may ask.</summary>
     public bool IsSharded => _shards is not null;
 
+    /// <summary>The number of shards; 0 unless <see cref="IsSharded"/>. Any thread may ask.</summary>
+    public int ShardCount => _shards?.Map.Shards.Count ?? 0;
+
     /// <summary>How many requests to shards were retried. Any thread may ask.</summary>
     public long Retries => _formerRetries + (_shards?.Retries ?? 0);
 

@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Server;
 
 namespace RaftKv.Maintenance;
 

@@ -21,12 +21,6 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The same for a node that may hold two states: one before 0.4.0, or the host of a class.</summary>
     public long SmallStoreBytes => Percent(35);
 
-    /// <summary>
-    /// The most memory for keys up to which a node accepts further shards. It exceeds the store's share, so that an
-    /// empty node can replace a full one, whose shards have gone on growing under other leaders.
-    /// </summary>
-    public long ShardKeysBytes => Percent(65);
-
     /// <summary>The largest class that keeps a second instance, see <c>ClassShadow</c>.</summary>
     public long ShadowedClassBytes => Percent(25);
 

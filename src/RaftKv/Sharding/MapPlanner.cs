@@ -3,14 +3,17 @@ using RaftKv.Client;
 namespace RaftKv.Sharding;
 
 /// <summary>An operator's change of the map.</summary>
-/// <param name="Make">Makes the next map from the present one, and from the ids of the nodes that are silent.</param>
-internal sealed record MapChange(Func<ShardMap, IReadOnlyList<int>, ShardMap> Make)
+/// <param name="Make">Makes the next map from the present one, and from a survey of its nodes.</param>
+internal sealed record MapChange(Func<ShardMap, NodeSurvey, ShardMap> Make)
 {
     /// <summary>Nodes that count as running even if they do not answer yet.</summary>
     public IReadOnlyList<ShardNode> Starting { get; init; } = [];
 
     /// <summary>Whether a node may become so full that it refuses writes.</summary>
     public bool MayFill { get; init; }
+
+    /// <summary>Whether only the sizes show if any shard moves.</summary>
+    public bool NeedsSizes { get; init; }
 }
 
 /// <summary>Makes a map that the nodes can reach: it sends shards only to nodes that answer and have room.</summary>
@@ -26,22 +29,22 @@ internal sealed class MapPlanner(Clerk clerk, bool isForced, Action<string> repo
     public async Task<(ShardMap Next, ShardNode[] Silent)> PlanAsync(
         ShardMap map, MapChange change, CancellationToken cancellationToken)
     {
-        var next = change.Make(map, []);
-        if (next.Shards.Zip(map.Shards).All(shard => shard.First.SequenceEqual(shard.Second)))
+        var next = change.Make(map, NodeSurvey.Blank(map));
+        if (!change.NeedsSizes && next.Shards.Zip(map.Shards).All(shard => shard.First.SequenceEqual(shard.Second)))
             return (next, []);
         using var calls = clerk.CallNodes();
         var timeout = calls.Options.OperationTimeout;
         var began = clerk.Time.GetTimestamp();
         while (true)
         {
-            var survey = await NodeSurvey.TakeAsync(calls, map, next.Nodes, cancellationToken);
+            var survey = await new Surveyor(calls, cancellationToken).TakeAsync(map, next.Nodes);
             ShardNode[] silent = [.. survey.Silent.Except(change.Starting).Where(node => !node.IsLeaving)];
-            next = change.Make(map, [.. silent.Select(node => node.Id)]);
-            var needed = silent.IntersectBy(ShardPlacement.Receivers(map, next), node => node.Id).FirstOrDefault();
+            next = change.Make(map, survey with { Silent = silent });
+            var needed = silent.IntersectBy(survey.Receivers(map, next), node => node.Id).FirstOrDefault();
             if (needed is null)
             {
                 if (!isForced)
-                    survey.RequireRoom(next, change.MayFill);
+                    survey.RequireRoom(map, next, change.MayFill);
                 return (next, silent);
             }
 

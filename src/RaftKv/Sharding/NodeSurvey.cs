@@ -1,58 +1,50 @@
 using RaftKv.Client;
-using RaftKv.Scheduling;
+using RaftKv.Server;
 
 namespace RaftKv.Sharding;
 
-/// <summary>Which nodes answer, how much room they have, and how large their shards are.</summary>
-internal sealed class NodeSurvey
+/// <summary>What a command knows about the nodes and their shards. See <see cref="Surveyor"/>.</summary>
+/// <param name="Rooms">The limits of the nodes that have answered.</param>
+/// <param name="Sizes">The size of each shard. The first one is shard 1.</param>
+/// <param name="Voters">The ids of the nodes that have each shard now; none if that is unknown.</param>
+/// <param name="Silent">The nodes that have not answered.</param>
+internal sealed record NodeSurvey(
+    IReadOnlyDictionary<int, NodeRoom> Rooms, IReadOnlyList<StoreSize> Sizes, IReadOnlyList<IReadOnlyList<int>> Voters,
+    IReadOnlyList<ShardNode> Silent)
 {
-    /// <summary>The first attempts may only open the connection.</summary>
-    private const int Attempts = 3;
+    /// <summary>The survey of a store with empty shards, whose nodes all run and have no limits.</summary>
+    public static NodeSurvey Blank(ShardMap map) => new(
+        new SortedDictionary<int, NodeRoom>(), new StoreSize[map.Shards.Count],
+        [.. map.Shards.Select(_ => Array.Empty<int>())], []);
 
-    private readonly ShardMap _map;
-    private readonly SortedDictionary<int, NodeRoom> _rooms = [];
-    private readonly ShardLoad[] _sizes;
+    public bool IsSilent(int node) => Silent.Any(silent => silent.Id == node);
 
-    private NodeSurvey(ShardMap map)
-    {
-        _map = map;
-        _sizes = new ShardLoad[map.Shards.Count];
-    }
+    /// <summary>How full a node is with the shards of a map; <see langword="null"/> without a known limit.</summary>
+    public double? FullnessOf(int node, ShardMap map) =>
+        Rooms.TryGetValue(node, out var room) && room.HasLimit ? room.FullnessWith(LoadOf(node, map)) : null;
 
-    /// <summary>The nodes that have not answered.</summary>
-    public IReadOnlyList<ShardNode> Silent { get; private set; } = [];
-
-    /// <summary>Asks nodes for their limits, and for the shards that a map gives them. Call it on the loop.</summary>
-    public static async Task<NodeSurvey> TakeAsync(
-        NodeCalls calls, ShardMap map, IReadOnlyList<ShardNode> nodes, CancellationToken cancellationToken)
-    {
-        var survey = new NodeSurvey(map);
-        Task[] questions = [.. nodes.Select(node => survey.AskAsync(calls, node, cancellationToken))];
-        foreach (var question in questions)
-            await question;
-        cancellationToken.ThrowIfCancellationRequested();
-        survey.Silent = [.. nodes.Where(node => !survey._rooms.ContainsKey(node.Id))];
-        return survey;
-    }
+    /// <summary>The nodes to which the next map sends data. A node that was to give a shard away may keep it.</summary>
+    public IEnumerable<int> Receivers(ShardMap map, ShardMap next) => ShardPlacement.Receivers(WithVoters(map), next);
 
     /// <summary>Refuses a map that gives a node further shards, and more than it has room for.</summary>
-    /// <param name="next">The map.</param>
+    /// <param name="map">The present map.</param>
+    /// <param name="next">The next one.</param>
     /// <param name="mayFill">Whether a node may become so full that it refuses writes.</param>
     /// <exception cref="KvRejectedException">A node lacks the room.</exception>
-    public void RequireRoom(ShardMap next, bool mayFill)
+    public void RequireRoom(ShardMap map, ShardMap next, bool mayFill)
     {
         // A move is the remedy for a full store, so it only must not make the store fuller.
-        var allowed = _rooms.Select(node => node.Value.FullnessWith(LoadOf(node.Key, _map))).Append(1).Max();
-        foreach (var node in ShardPlacement.Receivers(_map, next).Where(_rooms.ContainsKey))
+        var allowed = Rooms.Keys.Select(node => FullnessOf(node, map) ?? 0).Append(1).Max();
+        foreach (var node in Receivers(map, next).Where(Rooms.ContainsKey))
         {
-            var room = _rooms[node];
+            var room = Rooms[node];
             var load = LoadOf(node, next);
-            if (NodeRoom.LackOfHeap(room.Memory, load.MemoryBytes) is { } lack)
+            if (room.WhyTooSmallFor(load) is { } lack)
                 throw Refusal(node, lack, "Keep more nodes, give them more memory, or delete keys");
             if (!mayFill && room.FullnessWith(load) > allowed)
             {
                 throw Refusal(
-                    node, room.DescribeExcess(load),
+                    node, $"with them, {room.Describe(node, load)}",
                     "Keep more nodes, or delete keys. With --force, the shards move, and then refuse to grow");
             }
         }
@@ -61,42 +53,9 @@ internal sealed class NodeSurvey
     private static KvRejectedException Refusal(int node, string lack, string advice) =>
         new($"Node {node} has no room for the shards that it would get: {lack}. Nothing has moved. {advice}.");
 
-    private ShardLoad LoadOf(int node, ShardMap map)
-    {
-        var sizes = _sizes.Where((_, index) => map.Shards[index].Contains(node)).ToArray();
-        return new ShardLoad(sizes.Sum(size => size.StoreBytes), sizes.Sum(size => size.MemoryBytes));
-    }
+    private ShardMap WithVoters(ShardMap map) =>
+        map with { Shards = [.. map.Shards.Zip(Voters, (wanted, voters) => wanted.Union(voters).ToArray())] };
 
-    private async Task AskAsync(NodeCalls calls, ShardNode node, CancellationToken cancellationToken)
-    {
-        for (var attempt = 0; attempt < Attempts; attempt++)
-        {
-            if (await calls.AskStatusAsync(node, calls.Options.Group, cancellationToken) is not { } status)
-                continue;
-            _rooms[node.Id] = new NodeRoom(status.MaxStoreBytes, new MemoryPolicy(status.NodeMemoryBytes));
-            await MeasureShardsAsync(calls, node, cancellationToken);
-            return;
-        }
-    }
-
-    /// <summary>A copy may lag or still be arriving, so the largest one counts.</summary>
-    private async Task MeasureShardsAsync(NodeCalls calls, ShardNode node, CancellationToken cancellationToken)
-    {
-        var failures = 0;
-        for (var index = 0; index < _sizes.Length && failures < Attempts; index++)
-        {
-            if (!_map.Shards[index].Contains(node.Id))
-                continue;
-            var group = ShardMap.GroupOf(calls.Options.Group, index + 1);
-            if (await calls.AskStatusAsync(node, group, cancellationToken) is not { } copy)
-            {
-                failures++;
-                continue;
-            }
-
-            var known = _sizes[index];
-            _sizes[index] = new ShardLoad(
-                Math.Max(known.StoreBytes, copy.StoreBytes), Math.Max(known.MemoryBytes, copy.ShardMemoryBytes));
-        }
-    }
+    private StoreSize LoadOf(int node, ShardMap map) => Sizes.Where((_, index) => map.Shards[index].Contains(node))
+        .Aggregate(default(StoreSize), (sum, size) => sum.Plus(size));
 }

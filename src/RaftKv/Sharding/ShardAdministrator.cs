@@ -41,41 +41,50 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
     internal ValueTask<Configuration> ReadControllerAsync(CancellationToken cancellationToken) =>
         clerk.GetSettledMembersAsync(cancellationToken);
 
-    /// <summary>Adds nodes and gives them their part of the shards. They must be running.</summary>
+    /// <summary>Asks the nodes of a map for their limits and their shards.</summary>
+    internal Task<NodeSurvey> SurveyAsync(ShardMap map, CancellationToken cancellationToken = default) =>
+        clerk.OnLoopAsync(async () =>
+        {
+            using var calls = clerk.CallNodes();
+            return await new Surveyor(calls, cancellationToken).TakeAsync(map, map.Nodes);
+        });
+
+    /// <summary>Adds running nodes, and gives them shards of the fullest others. No other node gets a shard.</summary>
     /// <exception cref="KvRejectedException">Another node of the store has the address of one of them.</exception>
     public Task<ShardMap> JoinAsync(IReadOnlyList<ShardNode> nodes, CancellationToken cancellationToken = default)
     {
-        return ChangeAsync(new MapChange(Join) { Starting = nodes }, shard: null, cancellationToken);
+        return ChangeAsync(new MapChange(Join) { Starting = nodes, NeedsSizes = true }, shard: null, cancellationToken);
 
-        ShardMap Join(ShardMap map, IReadOnlyList<int> silent)
+        ShardMap Join(ShardMap map, NodeSurvey survey)
         {
             var all = map.Nodes.Where(old => nodes.All(node => node.Id != old.Id)).Concat(nodes);
             var joined = RequireOwnAddresses(map with { Nodes = [.. all.OrderBy(node => node.Id)] });
-            return ShardPlacement.Balance(joined, silent);
+            return ShardBalancer.Join(joined, survey, nodes.Select(node => node.Id));
         }
     }
 
-    /// <summary>Moves all shards away from nodes, so that they can be stopped.</summary>
+    /// <summary>Moves the shards of nodes to the emptiest others, so that those nodes can be stopped.</summary>
     /// <exception cref="KvRejectedException">Too few nodes would be left, or they lack the room.</exception>
     public async Task<ShardMap> LeaveAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken = default)
     {
         await ChangeAsync(new MapChange(Leave), shard: null, cancellationToken);
         return await ForgetAsync(nodes, cancellationToken);
 
-        ShardMap Leave(ShardMap map, IReadOnlyList<int> silent)
+        ShardMap Leave(ShardMap map, NodeSurvey survey)
         {
             var all = map.Nodes.Select(node => nodes.Contains(node.Id) ? node with { IsLeaving = true } : node);
-            return ShardPlacement.Balance(map with { Nodes = [.. all] }, silent);
+            return ShardBalancer.Leave(map with { Nodes = [.. all] }, survey);
         }
     }
 
-    /// <summary>Spreads the shards evenly over the nodes. Each keeps its number of copies.</summary>
+    /// <summary>Makes all nodes about equally full. Each shard keeps its number of copies.</summary>
     public Task<ShardMap> BalanceAsync(CancellationToken cancellationToken = default) =>
         SpreadAsync(copies: null, cancellationToken);
 
     /// <summary>Like <see cref="BalanceAsync"/>, and gives each shard a number of copies.</summary>
     internal Task<ShardMap> SpreadAsync(int? copies, CancellationToken cancellationToken = default) => ChangeAsync(
-        new MapChange((map, silent) => ShardPlacement.Balance(map, silent, copies)), shard: null, cancellationToken);
+        new MapChange((map, survey) => ShardBalancer.Balance(map, survey, copies)) { NeedsSizes = true }, shard: null,
+        cancellationToken);
 
     /// <summary>
     /// Gives a running node the shards of another one, and its place in the controller. The two may have the same
@@ -221,12 +230,12 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
         if (moving == 0)
             return;
         ShardNode[] nodes = [.. map.Nodes.Where(node => awaited.Contains(node.Id))];
-        var survey = await clerk.OnLoopAsync(async () =>
+        var silent = await clerk.OnLoopAsync(async () =>
         {
             using var calls = clerk.CallNodes();
-            return await NodeSurvey.TakeAsync(calls, map, nodes, cancellationToken);
+            return await new Surveyor(calls, cancellationToken).FindSilentAsync(nodes);
         });
-        Report(ShardReports.Progress(map, moving, [.. awaited], survey.Silent));
+        Report(ShardReports.Progress(map, moving, [.. awaited], silent));
     }
 
     private async Task RequireReplaceableAsync(

@@ -1,5 +1,4 @@
 using System.ComponentModel;
-using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -13,10 +12,10 @@ namespace RaftKv.Sharding;
 
 /// <summary>
 /// Runs the shards of a store on one node, as the map wants. The map is a value in a small store of its own, the
-/// controller. Its members read it from their own replica, and other nodes ask them.
+/// controller. Its members read it from their own replica, and other nodes ask them. So do members without a leader.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed partial class ShardHost : IDisposable
+public sealed class ShardHost : IDisposable
 {
     private readonly KvServer _controller;
     private readonly ShardHostOptions _options;
@@ -24,6 +23,9 @@ public sealed partial class ShardHost : IDisposable
     private readonly Clerk _clerk;
     private readonly NodeCalls _calls;
     private readonly ControllerNews _news;
+    private readonly LoadExchange _exchange;
+    private readonly StoredLimits _limits;
+    private readonly BackgroundJob _askingForMap;
     private readonly TimeSpan _interval;
     private readonly List<ShardReplica> _replicas = [];
     private ReadOnlyMemory<byte> _bytes;
@@ -53,6 +55,10 @@ public sealed partial class ShardHost : IDisposable
             Rpc = node.Rpc,
         });
         _calls = _clerk.CallNodes();
+        Calls = new ShardCalls(this, _clerk, _calls);
+        _askingForMap = new BackgroundJob(Background);
+        _exchange = new LoadExchange(this, _calls, new Route(ServiceId.ShardLoads, controller.Group));
+        _limits = new StoredLimits(controller, Loads, Calls, Background);
         var newsRoute = new Route(ServiceId.ControllerMembers, controller.Group);
         _news = new ControllerNews(Node, controller.Replica.Raft, newsRoute, _calls);
         Node.Rpc.Register(newsRoute, _news);
@@ -78,6 +84,13 @@ public sealed partial class ShardHost : IDisposable
 
     internal ShardHostOptions Options => _options;
 
+    internal ShardCalls Calls { get; }
+
+    /// <summary>The limits of all nodes and the sizes of all shards, as far as this node knows them.</summary>
+    internal ShardLoads Loads => _exchange.Loads;
+
+    internal bool IsStopped => _isStopped;
+
     /// <summary>Runs the steps of the shards towards the map. A failure raises <see cref="Failed"/>.</summary>
     internal BackgroundWork Background { get; }
 
@@ -96,6 +109,10 @@ public sealed partial class ShardHost : IDisposable
 
     /// <summary>A restored map must not lead clients to the shards before the cluster has an incarnation.</summary>
     private bool HasControllerBegun => _controller.Replica.Applied > ClusterIncarnation.UsualOrigin;
+
+    /// <summary>A controller that has never had a leader has no map, and no incarnation by which to know one.</summary>
+    private bool IsControllerWithoutLeader => _controller.Replica.Raft is var raft && raft.Leader == NodeId.None
+        && raft.LastIndex > ClusterIncarnation.UsualOrigin;
 
     /// <summary>A member that has missed its removal is still in its own configuration.</summary>
     private bool IsInController => _controller.Replica.Raft is var raft && raft.Configuration.Find(raft.Id) is not null
@@ -148,39 +165,6 @@ public sealed partial class ShardHost : IDisposable
         _ = _clerk.DisposeAsync().AsTask();
     }
 
-    /// <summary>Asks the leader of a shard for its members.</summary>
-    internal async Task<Configuration> MembersOfAsync(int shard)
-    {
-        await using var clerk = _clerk.For(GroupOf(shard), [.. Map!.Addresses]);
-        return await RetryAsync(async () => await clerk.GetSettledMembersAsync(CancellationToken.None));
-    }
-
-    /// <summary>Asks the leader of a shard how much memory its keys take.</summary>
-    /// <returns><see langword="null"/> if no leader answers.</returns>
-    internal async Task<long?> MemoryOfAsync(int shard, Configuration members)
-    {
-        foreach (var member in members.Members.Where(member => member.Role != MemberRole.Learner))
-        {
-            var node = new ShardNode(ReplicaId.NodeOf(member.Id).Value, member.Address);
-            var status = await _calls.AskStatusAsync(node, GroupOf(shard), CancellationToken.None);
-            if (status?.Role == Role.Leader)
-                return status.ShardMemoryBytes;
-        }
-
-        return null;
-    }
-
-    /// <summary>Writes the map of <see cref="ShardPlacement.TakeBack"/>, unless another change comes first.</summary>
-    internal async Task TakeMoveBackAsync(int shard, Configuration members, int node, string lack)
-    {
-        await using var controller = _clerk.For(ShardMap.ControllerOf(_controller.Group));
-        var bytes = await RetryAsync(() => controller.GetAsync(ShardMap.Key));
-        if (ShardPlacement.TakeBack(ShardMap.Decode(bytes!.Value)!, shard, members, node, lack) is not { } next)
-            return;
-        if ((await controller.CompareAndSwapAsync(ShardMap.Key, bytes, next.Encode())).Swapped)
-            LogTakenBack(Node.Platform.Logging.CreateLogger("RaftKv.Shards"), next.Refusals![^1]);
-    }
-
     /// <summary>Describes the shards of this node for its metrics.</summary>
     internal ShardSample Sample() => new(_shards, Shards);
 
@@ -192,9 +176,6 @@ public sealed partial class ShardHost : IDisposable
         if (!_isStopped && !LostFileException.IsCauseOf(fault))
             Failed?.Invoke(fault);
     }
-
-    [LoggerMessage(LogLevel.Warning, "{Refusal}")]
-    private static partial void LogTakenBack(ILogger logger, string refusal);
 
     /// <summary>Why this node cannot serve its shards; <see langword="null"/> if it can.</summary>
     private string? Fault()
@@ -231,8 +212,13 @@ public sealed partial class ShardHost : IDisposable
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
     private async void FollowMap()
     {
+        // The map may take longer than the first election of a shard.
+        _exchange.BeginRound(map: null);
         while (!_isStopped)
         {
+            // Without a leader, a restarted member of the controller does not know how much of its log is committed.
+            if (IsInController && IsControllerWithoutLeader)
+                _askingForMap.Start(_ => AskForMapAsync());
             try
             {
                 await ReadMapAsync();
@@ -251,10 +237,13 @@ public sealed partial class ShardHost : IDisposable
                 ReplicaOf(shard).Follow(Map);
             if (_isStopped)
                 return;
-            SharedLimits.Divide(_options.KeyValue, [.. Shards]);
+            _limits.Read();
+            _exchange.BeginRound(Map);
+            SharedLimits.Divide(_options.KeyValue.MaxHistoryBytes, Loads, Shards);
             if (Map is not null)
             {
-                _calls.KeepOnly(Map.Addresses);
+                _calls.KeepOnly(Map.Addresses.Union(_exchange.Addresses));
+                _limits.Write();
                 _news.Send(Map);
             }
 
@@ -284,6 +273,19 @@ public sealed partial class ShardHost : IDisposable
             Learn(ShardMap.Decode(bytes));
     }
 
+    private async Task AskForMapAsync()
+    {
+        try
+        {
+            _clerk.TryServers([.. KnownAddresses()]);
+            Learn(await _clerk.GetShardMapAsync());
+        }
+        catch (ClerkException)
+        {
+            // No running node has a map.
+        }
+    }
+
     /// <summary>Stores the map's number of shards if the node has joined with another one.</summary>
     private async Task CorrectLayoutAsync()
     {
@@ -300,12 +302,14 @@ public sealed partial class ShardHost : IDisposable
         }
     }
 
-    /// <summary>Allows no write but a new map with the same number of shards, on which all keys depend.</summary>
+    /// <summary>Allows only limits, and a map with the same number of shards, on which all keys depend.</summary>
     private string? WhyForbidden(KvRequest request) => request.Operation switch
     {
         KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.Compact => null,
         KvOperation.Put or KvOperation.CompareAndSwap when request.Key == ShardMap.Key && request.Lease == 0
             && ShardMap.Decode(request.Value)?.Shards.Count == _shards => null,
+        KvOperation.CompareAndSwap when request.Key == LoadReports.LimitsKey && request.Lease == 0
+            && LoadReports.TryRead(request.Value.Span, out _) => null,
         _ when request.IsReadOnly => null,
         _ => $"this group has nothing but the map of the {_shards} shards; change it with `client shards`",
     };
@@ -333,29 +337,7 @@ public sealed partial class ShardHost : IDisposable
         // A restored controller begins at a later revision, so that clients prefer its maps to the old cluster's.
         var version = Math.Max(1, _controller.StateMachine.Revision);
         var map = new ShardMap(version, nodes, [.. Enumerable.Repeat(ids, _options.Shards)]);
-        await using var controller = _clerk.For(ShardMap.ControllerOf(_controller.Group));
-        await RetryAsync(() => controller.CompareAndSwapAsync(ShardMap.Key, null, map.Encode()));
-    }
-
-    /// <summary>
-    /// Repeats the call of a new Clerk while the map stays the same. Its connections may take longer to open than one
-    /// call waits, and the next Clerk would begin them again.
-    /// </summary>
-    private async Task<T> RetryAsync<T>(Func<ValueTask<T>> call)
-    {
-        const int MostCalls = 8;
-        var version = Map?.Version;
-        for (var calls = 1; ; calls++)
-        {
-            try
-            {
-                return await call();
-            }
-            catch (ClerkUnavailableException) when (calls < MostCalls && !_isStopped && Map?.Version == version)
-            {
-                // The Clerk has paused between its attempts.
-            }
-        }
+        await Calls.SwapAsync(ShardMap.Key, expected: null, map.Encode());
     }
 
     /// <summary>Answers every request with the map.</summary>

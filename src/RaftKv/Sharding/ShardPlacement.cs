@@ -3,66 +3,9 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Sharding;
 
-/// <summary>Decides which nodes get which shards. It moves few replicas.</summary>
+/// <summary>Changes of the map that need no sizes, and the changes of members that lead to a map.</summary>
 internal static class ShardPlacement
 {
-    /// <summary>Spreads the replicas evenly over the nodes that stay.</summary>
-    /// <param name="map">The map.</param>
-    /// <param name="silent">Nodes that get a shard only if no other node can take it.</param>
-    /// <param name="copies">The number of each shard's replicas; <see langword="null"/>: as many as it has.</param>
-    /// <exception cref="KvRejectedException">There are too few nodes.</exception>
-    public static ShardMap Balance(ShardMap map, IReadOnlyList<int>? silent = null, int? copies = null)
-    {
-        silent ??= [];
-        if (copies > map.Nodes.Count(node => !node.IsLeaving))
-            throw new KvRejectedException($"{copies} copies of a shard need {copies} nodes. Add nodes first.");
-        var load = map.Nodes.Where(node => !node.IsLeaving).ToDictionary(node => node.Id, _ => 0);
-        var shards = map.Shards.Select(nodes => nodes.Where(load.ContainsKey).ToList()).ToArray();
-        foreach (var node in shards.SelectMany(nodes => nodes))
-            load[node]++;
-        for (var i = 0; i < shards.Length; i++)
-        {
-            var wanted = copies ?? map.Shards[i].Count;
-            if (wanted > load.Count)
-                throw new KvRejectedException(
-                    $"Shard {i + 1} has {wanted} replicas, but only {load.Count} nodes would be left.");
-            while (shards[i].Count < wanted)
-                Add(shards[i], load.Keys.Except(shards[i]).MinBy(Burden));
-            while (shards[i].Count > wanted)
-                Remove(shards[i], shards[i].MaxBy(Burden));
-        }
-
-        while (Find() is var (shard, from, to))
-        {
-            Remove(shard, from);
-            Add(shard, to);
-        }
-
-        return map with { Shards = [.. shards.Select(nodes => nodes.Order().ToArray())] };
-
-        void Add(List<int> shard, int node)
-        {
-            shard.Add(node);
-            load[node]++;
-        }
-
-        void Remove(List<int> shard, int node)
-        {
-            shard.Remove(node);
-            load[node]--;
-        }
-
-        (bool IsSilent, int Shards, int Id) Burden(int node) => (silent.Contains(node), load[node], node);
-
-        (List<int> Shard, int From, int To)? Find()
-        {
-            var (most, least) = (load.MaxBy(node => (node.Value, -node.Key)).Key, load.Keys.MinBy(Burden));
-            return load[most] - load[least] > 1
-                ? (Array.Find(shards, nodes => nodes.Contains(most) && !nodes.Contains(least))!, most, least)
-                : null;
-        }
-    }
-
     /// <summary>Gives a node all shards of another one. A map that shows this already stays as it is.</summary>
     /// <exception cref="KvRejectedException">Both nodes have a copy of the same shard.</exception>
     public static ShardMap Replace(ShardMap map, int old, ShardNode successor)

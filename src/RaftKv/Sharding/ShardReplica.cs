@@ -57,6 +57,7 @@ internal sealed class ShardReplica(ShardHost host, int shard)
         Server = await KvServer.StartAsync(
             host.Node, group, replica, options.KeyValue,
             options.Observer is { } observer ? machine => observer(group, machine) : null);
+        Server.Memory.Shard = host.Loads.Shard(shard);
         Server.Replica.Failed += host.Fail;
         options.Started?.Invoke(Server);
     }
@@ -79,12 +80,11 @@ internal sealed class ShardReplica(ShardHost host, int shard)
             {
                 if (FindSmallLearner(map, replica) is var (node, lack))
                 {
-                    await host.TakeMoveBackAsync(shard, raft.Configuration, node, lack);
+                    await host.Calls.TakeMoveBackAsync(shard, raft.Configuration, node, lack);
                 }
-                else if (ShardPlacement.Changes(map, shard, raft.Configuration) is { Count: > 0 } changes)
+                else if (ShardPlacement.Changes(map, shard, raft.Configuration).Count > 0)
                 {
-                    Moments.Reach(Moment.ShardMoves);
-                    await replica.ChangeMembershipAsync(changes);
+                    await MoveAsync(map, replica);
                 }
             }
             else if (isWanted != Server is not null || Server?.Replica.Raft.Leader == NodeId.None
@@ -103,6 +103,17 @@ internal sealed class ShardReplica(ShardHost host, int shard)
         }
     }
 
+    /// <summary>An old map would move the shard back, and its new nodes would delete their copies.</summary>
+    private async Task MoveAsync(ShardMap map, Replica<KvResult> leader)
+    {
+        if (!await host.Calls.IsNewestAsync(map) || leader.IsStopped || leader.Raft.Role != Role.Leader)
+            return;
+        if (ShardPlacement.Changes(map, shard, leader.Raft.Configuration) is not { Count: > 0 } changes)
+            return;
+        Moments.Reach(Moment.ShardMoves);
+        await leader.ChangeMembershipAsync(changes);
+    }
+
     /// <summary>Finds a node that the map wants, and that would wait for the shard until it gets more memory.</summary>
     private (int Node, string Lack)? FindSmallLearner(ShardMap map, Replica<KvResult> leader)
     {
@@ -118,7 +129,7 @@ internal sealed class ShardReplica(ShardHost host, int shard)
 
     private async Task CheckMembershipAsync(bool isWanted)
     {
-        var members = await host.MembersOfAsync(shard);
+        var members = await host.Calls.MembersOfAsync(shard);
         var own = members.Members.FirstOrDefault(
             member => ReplicaId.NodeOf(member.Id) == host.Node.Options.Id).Id;
         // A learner that has its data may hear of its promotion a little later than this.
@@ -154,17 +165,18 @@ internal sealed class ShardReplica(ShardHost host, int shard)
             return true;
         if (await MeasureAsync(members) is not { } bytes || host.PromisedBytes is not { } promised)
             return false;
-        if (NodeRoom.LackOfHeap(host.Node.Memory.Policy, promised + bytes) is not { } lack)
+        var room = new NodeRoom(QuotaBytes: 0, host.Node.Memory.LimitBytes);
+        if (room.WhyTooSmallFor(new StoreSize(QuotaBytes: 0, promised + bytes)) is not { } lack)
         {
             _arrivingBytes = bytes;
             return true;
         }
 
         if (!host.HasFormerShard)
-            await host.TakeMoveBackAsync(shard, members, host.Node.Options.Id.Value, lack);
+            await host.Calls.TakeMoveBackAsync(shard, members, host.Node.Options.Id.Value, lack);
         return false;
     }
 
     private async Task<long?> MeasureAsync(Configuration members) =>
-        host.Node.Memory.LimitBytes == 0 ? 0 : await host.MemoryOfAsync(shard, members);
+        host.Node.Memory.LimitBytes == 0 ? 0 : await host.Calls.MemoryOfAsync(shard, members);
 }

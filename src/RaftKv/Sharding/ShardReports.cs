@@ -40,7 +40,22 @@ internal static class ShardReports
     {
         var all = map.Shards.Count;
         var progress = $"{all - moving} of {all} shards are in place; waiting for {Name("node", awaited)}.";
-        return string.Join(' ', silent.Select(Silence).Prepend(progress));
+        var advice = silent.Select(node => $"{Silence(node)} `shards leave {node.Id}` undoes the moves to it.");
+        return string.Join(' ', advice.Prepend(progress));
+    }
+
+    /// <summary>Says that a shard waits for a node that does not answer, and how to undo its move.</summary>
+    /// <returns><see langword="null"/> if it waits for no such node.</returns>
+    public static string? Stall(ShardMap map, NodeSurvey survey, int shard)
+    {
+        var voters = survey.Voters[shard - 1];
+        int[] dead = [.. map.Shards[shard - 1].Except(voters).Where(survey.IsSilent)];
+        if (dead.Length == 0 || voters.Count == 0)
+            return null;
+        var undo = map.Nodes.FirstOrDefault(node => node.IsLeaving && voters.Contains(node.Id)) is { } leaver
+            ? $"shards join {leaver.Id} {leaver.Address}"
+            : $"shards move {shard} {string.Join(' ', voters)}";
+        return $"It waits for {Name("node", dead)}, from which there is no answer. `{undo}` undoes the move.";
     }
 
     /// <summary>Says that a change needs a node that does not answer.</summary>

@@ -329,7 +329,11 @@ internal static class ReplyCodec
         if (message.Refusal is { } refusal && Enum.IsDefined((KvReason)refusal.Reason))
             result = result with
             {
-                Refusal = new KvRefusal((KvReason)refusal.Reason, refusal.Actual, refusal.Limit),
+                Refusal = new KvRefusal((KvReason)refusal.Reason, refusal.Actual, refusal.Limit)
+                {
+                    // Only the leader of a shard knows which node is full.
+                    Explanation = (KvReason)refusal.Reason == KvReason.StoreFull ? result.Detail : null,
+                },
             };
         if (message.Refusal is null && result.Status == KvStatus.Rejected
             && OlderRefusals.Parse(message.Detail) is { } older)

@@ -23,6 +23,9 @@ public readonly record struct ServiceId(ushort Value)
     /// <summary>The leader of a sharded store's controller tells the other nodes who its members are.</summary>
     internal static ServiceId ControllerMembers => new(12);
 
+    /// <summary>Nodes exchange their limits and the sizes of their shards. Since protocol 10.</summary>
+    internal static ServiceId ShardLoads => new(14);
+
     /// <summary>Takes each <see cref="ArrivalReport"/>. Since protocol 8.</summary>
     internal static ServiceId Arrivals => new(9);
 

@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Scheduling;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Parts.Maintenance;
@@ -47,9 +48,9 @@ public sealed class RestorePlacementTests
         var node = new KvOptions { Memory = new MemoryAccount(100), Limits = new KvLimits { MaxStoreBytes = 75 } };
         var size = new StoreSize(quotaBytes, heapBytes);
 
-        Assert.Equal(fills, size.Fills(node));
-        Assert.Equal(isTooLarge, size.WhyTooLargeFor(node) is not null);
-        Assert.Null(size.WhyTooLargeFor(new KvOptions()));
+        Assert.Equal(fills, NodeRoom.Of(node).FullnessWith(size) >= 1);
+        Assert.Equal(isTooLarge, NodeRoom.Of(node).WhyTooSmallFor(size) is not null);
+        Assert.Null(NodeRoom.Of(new KvOptions()).WhyTooSmallFor(size));
     }
 
     private static VerifiedPart Part(long megabytes, params int[] voters) =>

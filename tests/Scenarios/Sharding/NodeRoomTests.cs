@@ -63,7 +63,7 @@ public sealed class NodeRoomTests
             () => store.Run(shards => shards.LeaveAsync([4, 5, 6]), force));
 
         Assert.Contains(refusal, failure.Message);
-        Assert.All([1, 2, 3], id => Assert.InRange(store.KeysBytesOn(id), 0, Heap * 0.66));
+        Assert.All([1, 2, 3], id => Assert.InRange(store.KeysBytesOn(id), 0, Heap * 0.7));
         Assert.All(store.Read().Shards, nodes => Assert.Equal(3, nodes.Count));
     });
 
@@ -75,7 +75,7 @@ public sealed class NodeRoomTests
 
         var failure = Assert.Throws<KvRejectedException>(() => store.Run(shards => shards.LeaveAsync([4])));
 
-        Assert.Contains("its quota is", failure.Message);
+        Assert.Contains("of the quota of node", failure.Message);
         Assert.Equal(3, store.Run(shards => shards.LeaveAsync([4]), force: true).Nodes.Count);
     });
 

@@ -140,7 +140,8 @@ public sealed class UnevenShardTests
         Assert.ThrowsAny<OperationCanceledException>(() => lab.Ask(store.Running, async clerk =>
         {
             using var interruption = new CancellationTokenSource(TimeSpan.FromSeconds(10), clerk.Time);
-            await new ShardAdministrator(clerk) { Reported = store.Reports.Add }.JoinAsync([joiner], interruption.Token);
+            await using var shards = new ShardAdministrator(clerk) { Reported = store.Reports.Add };
+            await shards.JoinAsync([joiner], interruption.Token);
         }));
         Assert.Contains("`shards leave 6` undoes", store.Reports[^1]);
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.Text.Json.Nodes;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
@@ -19,7 +18,7 @@ internal static class ShardsCommand
     public static Command Create(ClientOptions options) => new("shards", Description)
     {
         Create(
-            options, new("status", "Print the shards of each node. Exit with 1 unless all are as assigned."),
+            options, new("status", "Print each node's fullness and shards. Exit with 1 unless all are as assigned."),
             (shards, _, cancellationToken) => shards.ReadAsync(cancellationToken)),
         CreateJoin(options),
         CreateLeave(options),
@@ -32,7 +31,7 @@ internal static class ShardsCommand
     {
         var (id, address) = (NodeArgument.Id(), NodeArgument.Address());
         return CreateChange(
-            options, new("join", "Give a new node its part of the shards.") { id, address },
+            options, new("join", "Give a new node shards of the fullest nodes.") { id, address },
             async (shards, parsed, cancellationToken) =>
             {
                 var node = new ShardNode(parsed.GetValue(id), $"{parsed.GetValue(address)}");
@@ -106,7 +105,7 @@ internal static class ShardsCommand
             "--copies", "Give each shard this many copies. Without it, each keeps its number.", 1,
             Configuration.MaxMembers);
         return CreateChange(
-            options, new("balance", "Spread the shards evenly over the nodes.") { copies },
+            options, new("balance", "Make all nodes about equally full.") { copies },
             (shards, parsed, cancellationToken) => shards.SpreadAsync(parsed.GetValue(copies), cancellationToken));
     }
 
@@ -172,30 +171,11 @@ internal static class ShardsCommand
     private static async Task<bool> PrintAsync(
         ShardAdministrator shards, ShardMap map, ParseResult parsed, CancellationToken cancellationToken)
     {
-        List<string> lines = [$"{"NODE",-6}{"ADDRESS",-23}SHARDS"];
-        foreach (var node in map.Nodes)
-        {
-            var own = string.Join(' ', ShardsOf(node));
-            lines.Add($"{node.Id,-6}{node.Address,-23}{own}{(node.IsLeaving ? " (leaving)" : "")}");
-        }
-
-        var problems = (await Task.WhenAll(Enumerable.Range(1, map.Shards.Count)
-            .Select(shard => shards.ProblemAsync(map, shard, cancellationToken)))).OfType<string>().ToArray();
-        var json = new JsonObject
-        {
-            ["nodes"] = JsonLine.ArrayOf(map.Nodes, node => new JsonObject
-            {
-                ["id"] = node.Id,
-                ["address"] = node.Address,
-                ["shards"] = JsonLine.ArrayOf(ShardsOf(node), shard => shard),
-                ["leaving"] = node.IsLeaving,
-            }),
-            ["problems"] = JsonLine.ArrayOf(problems, problem => problem),
-        };
-        JsonOutput.Print(parsed, json, [.. lines, .. problems]);
-        return problems.Length == 0;
-
-        IEnumerable<int> ShardsOf(ShardNode node) =>
-            Enumerable.Range(1, map.Shards.Count).Where(shard => map.Shards[shard - 1].Contains(node.Id));
+        var survey = shards.SurveyAsync(map, cancellationToken);
+        var problems = Task.WhenAll(
+            Enumerable.Range(1, map.Shards.Count).Select(shard => shards.ProblemAsync(map, shard, cancellationToken)));
+        var table = new ShardTable(map, await survey, await problems);
+        JsonOutput.Print(parsed, table.ToJson(), table.ToLines());
+        return table.Problems.Count == 0;
     }
 }

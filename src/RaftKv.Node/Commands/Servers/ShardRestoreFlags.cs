@@ -2,6 +2,7 @@ using System.CommandLine;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
+using RaftKv.Server;
 using RaftKv.Sharding;
 
 namespace RaftKv.Node.Commands;
@@ -67,12 +68,12 @@ internal sealed class ShardRestoreFlags
     private void CheckShare(ParseResult parsed, VerifiedPart[] own, NodeOptions options)
     {
         var size = own.Aggregate(default(StoreSize), (sum, part) => sum.Plus(part.Size));
-        var node = options.ToServerOptions().KeyValue;
-        if (size.WhyTooLargeFor(node) is { } lack && !parsed.GetValue(_force))
+        var node = NodeRoom.Of(options.ToServerOptions().KeyValue);
+        if (node.WhyTooSmallFor(size) is { } lack && !parsed.GetValue(_force))
             throw new UsageException(
                 $"Node {options.Id} cannot hold its shards: {lack}. Nothing was written. Restore onto more nodes or "
                 + "larger ones. If the node has more memory than this command, add --force.");
-        if (size.Fills(node))
+        if (node.FullnessWith(size) >= 1)
             parsed.InvocationConfiguration.Error.WriteLine(
                 $"WARNING: The shards of node {options.Id} take {size.QuotaBytes >> 20} MiB, and fill its quota or its "
                 + "memory. They refuse writes until you delete keys, or add nodes.");

@@ -40,7 +40,8 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
             CheckReport(frame);
         else if (!_unanswered.Remove(frame.Correlation, out var route))
             Fail($"answers request {frame.Correlation} of {remote}, which is not open");
-        else if (frame.Kind == FrameKind.Response && route.Service.Value < ServiceId.FirstFree)
+        else if (frame.Kind == FrameKind.Response && route.Service.Value < ServiceId.FirstFree
+            && route.Service != ServiceId.ShardLoads)
             CheckResponse(frame, route.Group);
     }
 

@@ -17,8 +17,20 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
     /// </summary>
     internal static KvRefusal OutOfSpace { get; } = new(KvReason.StoreFull, Limit: OlderRefusals.OutOfSpaceQuota);
 
+    /// <summary>
+    /// The leader's own words, if it knows more than the numbers say. They are no part of the replicated result.
+    /// </summary>
+    internal string? Explanation { get; init; }
+
     /// <inheritdoc/>
-    public override string ToString() => Reason switch
+    public bool Equals(KvRefusal? other) =>
+        other is not null && (Reason, Actual, Limit) == (other.Reason, other.Actual, other.Limit);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => (int)Reason ^ Actual.GetHashCode() ^ Limit.GetHashCode();
+
+    /// <inheritdoc/>
+    public override string ToString() => Explanation ?? Reason switch
     {
         KvReason.ValueTooLong or KvReason.GivenValueTooLong => Text(
             $"the value would have {Actual} bytes; the limit is {Limit}"),

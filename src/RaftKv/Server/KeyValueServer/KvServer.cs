@@ -65,7 +65,8 @@ public sealed class KvServer : IDisposable
         var lag = new ApplyLagMonitor(replica, channels, time, () => Class is { Leader.BeginsVersion: true });
         var stamper = new CommandStamper(raft, machine, upgrades, time, StampForClass);
         var space = new SpaceGuard(replica, machine, Memory, warnings, Versions, Settings);
-        var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, refusals);
+        var shard = new ShardAdmission(replica, machine, Memory, space, refusals);
+        var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, refusals, shard);
         var window = new LinkWindow(raft);
         var room = new LogRoom(replica, window);
         Queue = new WriteQueue(node, replica, window, room);
@@ -235,10 +236,11 @@ public sealed class KvServer : IDisposable
     internal void ServeAs(GroupId group) => Node.Rpc.Register(new Route(ServiceId.KeyValue, group), _service);
 
     /// <summary>Changes a shard's part of the history. Even an idle shard then gives up what exceeds it.</summary>
-    internal void LimitHistory(long bytes)
+    internal void LimitHistory(long bytes, long indexBytes)
     {
         Settings.HistoryShareBytes = bytes;
-        if (StateMachine.HistoryBytes > bytes)
+        Settings.HistoryIndexShareBytes = indexBytes;
+        if (StateMachine.HistoryBytes > bytes || Memory.IsHistoryTooLarge)
             _maintenance.ScheduleCheck();
     }
 

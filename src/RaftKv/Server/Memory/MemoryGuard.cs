@@ -7,7 +7,8 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// Tells the leader how much the store may still grow in the part that cannot move to the disk. The voter with the
-/// least memory decides. A learner must have enough memory by itself.
+/// least memory decides. A learner must have enough memory by itself. The nodes of a shard hold different data,
+/// so there this guard judges only its own node, and <see cref="Shard"/> has the figures of the others.
 /// </summary>
 /// <remarks>
 /// Three mechanisms keep a node within its memory. This guard measures, and the admission of writes acts on its
@@ -28,7 +29,14 @@ internal sealed class MemoryGuard(
     public long PendingBytes { get; set; }
 
     /// <summary>The voter with the least memory, and its limit; 0 if no voter has one.</summary>
-    public (NodeId Member, long Bytes) SmallestVoter => voters.Smallest();
+    public (NodeId Member, long Bytes) SmallestVoter =>
+        node.Options.NodesReturn ? (node.Options.Id, _account.LimitBytes) : voters.Smallest();
+
+    /// <summary>The shard among all shards and nodes; <see langword="null"/> if the store is no shard.</summary>
+    public ShardAccount? Shard { get; set; }
+
+    /// <summary>Whether a member may need memory for two states.</summary>
+    public bool HoldsTwoStates => !HasLargeShare;
 
     /// <summary>The memory that this voter has for the store.</summary>
     public long ShareBytes => ShareOf(Policy, HasLargeShare);
@@ -38,8 +46,7 @@ internal sealed class MemoryGuard(
 
     /// <summary>Whether the leader must compact the history, because its index has filled its part.</summary>
     public bool IsHistoryTooLarge =>
-        !machine.HistoryCounts && Policy is { LimitBytes: > 0 } policy
-        && State.CompactableBytes > policy.HistoryIndexBytes / Groups;
+        !machine.HistoryCounts && State.CompactableBytes > (settings.HistoryIndexShareBytes ?? EqualIndexShareBytes);
 
     /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
     public long FreeBytes => FreeBytesIn(Policy, HasLargeShare);
@@ -56,17 +63,15 @@ internal sealed class MemoryGuard(
 
     /// <summary>
     /// Whether no member needs memory for two states. Shards have no record of their members' release, and a leader
-    /// does not know that of an absent member. But keys beyond the small share show that all were upgraded.
+    /// does not know that of an absent member. So only a voter that is known to be old lowers their share.
     /// </summary>
     private bool HasLargeShare => options.HoldsOneState
-        && (versions.AllHoldOneState || (AreShardsLarge && !versions.HasVoterWithTwoStates));
-
-    private bool AreShardsLarge => node.Options.NodesReturn
-        && _account.BytesOf(MemoryUse.Keys) > Policy.SmallStoreBytes;
+        && (node.Options.NodesReturn ? !versions.HasVoterWithTwoStates : versions.AllHoldOneState);
 
     private MemoryPolicy Policy => new(SmallestVoter.Bytes);
 
-    private int Groups => Math.Max(1, node.GroupCount);
+    private long EqualIndexShareBytes =>
+        Policy is { LimitBytes: > 0 } policy ? policy.HistoryIndexBytes / Math.Max(1, node.GroupCount) : long.MaxValue;
 
     private StateMemory State => machine.State.Memory;
 
@@ -80,10 +85,11 @@ internal sealed class MemoryGuard(
         // A full store must be able to replace a voter by an equal one.
         if (free >= 0 || share >= ShareBytes)
             return null;
+        if (node.Options.NodesReturn)
+            return WhyTooSmallForShard(new NodeRoom(0, learner.MemoryBytes) { HoldsTwoStates = !isLarge });
         var needed = share - free;
-        var otherRemedy = node.Options.NodesReturn ? "choose another node" : "remove it";
         return $"it has {share >> 20} MiB of memory for keys and short values, and the store needs "
-            + $"{(needed >> 20) + 1} MiB; restart it with more memory, or {otherRemedy}";
+            + $"{(needed >> 20) + 1} MiB; restart it with more memory, or remove it";
     }
 
     /// <summary>Estimates the most memory that a request adds; 0 for the requests that a full store accepts.</summary>
@@ -101,6 +107,11 @@ internal sealed class MemoryGuard(
 
     private static long ShareOf(MemoryPolicy policy, bool isLarge) =>
         isLarge ? policy.StoreBytes : policy.SmallStoreBytes;
+
+    /// <summary>The learner does not get this node's other shards. It adds up its own before it accepts one.</summary>
+    private string? WhyTooSmallForShard(NodeRoom learner) => learner.WhyTooSmallFor(StoreSize.Of(machine)) is { } lack
+        ? $"{lack}; restart it with more memory, or choose another node"
+        : null;
 
     /// <summary>The memory that the store would leave to a node with this policy.</summary>
     private long FreeBytesIn(MemoryPolicy policy, bool isLarge)

@@ -20,6 +20,8 @@ internal sealed partial class MemoryWarnings(MemoryGuard memory, TimeProvider ti
     {
         if (status.Role != Role.Leader)
             return status;
+        if (memory.Shard is { } shard)
+            return AddTo(status, shard);
         var (member, bytes) = memory.SmallestVoter;
         var share = memory.ShareBytes;
         var usedPercent = bytes == 0 ? 0 : 100 * (share - memory.FreeBytes) / Math.Max(1, share);
@@ -35,7 +37,8 @@ internal sealed partial class MemoryWarnings(MemoryGuard memory, TimeProvider ti
     /// <summary>Logs that the memory is full, unless there was a warning recently.</summary>
     public void WarnFull()
     {
-        if (TryBeginWarning())
+        // The refusal of a shard names the node that is full.
+        if (memory.Shard is null && TryBeginWarning())
             LogFull(log, memory.ShareBytes >> 20, memory.SmallestVoter.Member);
     }
 
@@ -45,6 +48,11 @@ internal sealed partial class MemoryWarnings(MemoryGuard memory, TimeProvider ti
         if (result.Refusal is { Reason: KvReason.StoreFull or KvReason.NoSpace } refusal && TryBeginWarning())
             LogRefusal(log, refusal);
     }
+
+    private ServerStatus AddTo(ServerStatus status, ShardAccount shard) =>
+        shard.DescribeFullest(cost: default, memory.HoldsTwoStates) is { } node && 100 * node.Fullness >= WarningPercent
+            ? status with { Warnings = [.. status.Warnings, node.Text] }
+            : status;
 
     private bool TryBeginWarning()
     {

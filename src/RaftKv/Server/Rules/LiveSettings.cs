@@ -17,11 +17,14 @@ internal sealed class LiveSettings(KvLimits limits)
     private Func<KvRequest, string?>? _whyForbidden;
     private Func<NodeId, ulong>? _etcdIdOf;
 
-    /// <summary>The limits that apply while this server leads. The shards of a node share its quota anew.</summary>
+    /// <summary>The limits that apply while this server leads.</summary>
     public KvLimits Limits { get; set; } = limits;
 
     /// <summary>A shard's part of the node's history; <see langword="null"/>: the store has all of it.</summary>
     public long? HistoryShareBytes { get; set; }
+
+    /// <summary>A shard's part of the heap for the index of histories; <see langword="null"/>: an equal one.</summary>
+    public long? HistoryIndexShareBytes { get; set; }
 
     /// <summary>Whether the store has nothing but the map of the shards.</summary>
     public bool IsController => _whyForbidden is not null;

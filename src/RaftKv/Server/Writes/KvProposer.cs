@@ -80,7 +80,8 @@ internal sealed class KvProposer(
         if (outcome.Result.Status == default)
             throw new InvariantViolationException(
                 "every command has a result", $"{command.Operation} was applied without one");
-        warnings.WarnIfRefused(outcome.Result);
-        return new KvReply(outcome.Result);
+        var result = admission.Explain(command.Request, outcome.Result);
+        warnings.WarnIfRefused(result);
+        return new KvReply(result);
     }
 }

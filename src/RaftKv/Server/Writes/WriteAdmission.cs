@@ -11,7 +11,8 @@ namespace RaftKv.Server;
 /// answer, so all replicas must agree on it. <see cref="SpaceGuard"/> puts that answer into the log.
 /// </remarks>
 internal sealed class WriteAdmission(
-    Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, SpaceGuard space, RefusalCounts refusals)
+    Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, SpaceGuard space, RefusalCounts refusals,
+    ShardAdmission shard)
 {
     private readonly ResultGuard _results = new(machine, memory);
 
@@ -41,6 +42,8 @@ internal sealed class WriteAdmission(
         // A full store still accepts what adds nothing, such as a deletion.
         if (storeBytes == 0)
             return admitted;
+        if (shard.Judge(admitted) is { } verdict)
+            return verdict;
         var freeBytes = memory.FreeBytes;
         if (freeBytes > 0)
             space.NoteFreeMemory();
@@ -56,6 +59,7 @@ internal sealed class WriteAdmission(
     {
         memory.PendingBytes += write.StoreBytes;
         _results.PendingBytes += write.ResultBytes;
+        shard.Reserve(write);
     }
 
     /// <summary>Ends the reservation of a write that has its outcome.</summary>
@@ -63,10 +67,14 @@ internal sealed class WriteAdmission(
     {
         memory.PendingBytes -= write.StoreBytes;
         _results.PendingBytes -= write.ResultBytes;
+        shard.Release(write);
         if (memory.PendingBytes < 0 || _results.PendingBytes < 0)
             throw new InvariantViolationException(
                 "a reservation is released once", $"{memory.PendingBytes} and {_results.PendingBytes} bytes are left");
     }
+
+    /// <inheritdoc cref="ShardAdmission.Explain"/>
+    public KvResult Explain(KvRequest request, in KvResult result) => shard.Explain(request, result);
 
     private Admission Busy(RefusalCause cause, string detail) => new(null) { Busy = refusals.Busy(cause, detail) };
 }

@@ -1,0 +1,63 @@
+namespace RaftKv.Server;
+
+/// <summary>
+/// What one node knows about the limits of all nodes, and about the sizes of all shards. A node's load is the sum of
+/// the shards that it has or will get, so the load of an absent node is known, too.
+/// </summary>
+internal sealed class ShardLoads
+{
+    private readonly List<ShardAccount> _shards = [];
+    private readonly SortedDictionary<int, NodeLoad> _nodes = [];
+
+    /// <summary>Raised when the other nodes should soon hear how much the shards of this one have grown.</summary>
+    public event Action? AnnouncementDue;
+
+    /// <summary>The shards, in order.</summary>
+    public IReadOnlyList<ShardAccount> Shards => _shards;
+
+    /// <summary>The nodes, in order of their ids.</summary>
+    public IReadOnlyCollection<NodeLoad> Nodes => _nodes.Values;
+
+    public ShardAccount Shard(int number)
+    {
+        while (_shards.Count < number)
+            _shards.Add(new ShardAccount(this, _shards.Count + 1));
+        return _shards[number - 1];
+    }
+
+    public NodeLoad Node(int id)
+    {
+        if (!_nodes.TryGetValue(id, out var node))
+            _nodes.Add(id, node = new NodeLoad(id));
+        return node;
+    }
+
+    /// <summary>Takes a map, and forgets the nodes that have left it and have no shard.</summary>
+    /// <param name="nodes">The ids of its nodes.</param>
+    /// <param name="places">The ids of the nodes of each shard.</param>
+    public void Assign(IEnumerable<int> nodes, IReadOnlyList<IReadOnlyList<int>> places)
+    {
+        foreach (var (index, place) in places.Index())
+            Shard(index + 1).Assign(place);
+        var used = _shards.SelectMany(shard => shard.Holders).Select(holder => holder.Id).Union(nodes);
+        foreach (var former in _nodes.Keys.Except(used).ToArray())
+            _nodes.Remove(former);
+    }
+
+    public void RequestAnnouncement() => AnnouncementDue?.Invoke();
+}
+
+/// <summary>One node in <see cref="ShardLoads"/>.</summary>
+internal sealed class NodeLoad(int id)
+{
+    public int Id => id;
+
+    /// <summary>Its limits; <see langword="null"/>: they are unknown, and restrict nothing.</summary>
+    public NodeRoom? Room { get; set; }
+
+    /// <summary>The sum of its shards.</summary>
+    public StoreSize Size { get; set; }
+
+    /// <summary>What the leaders on this node add to those shards, and the other nodes have not heard of.</summary>
+    public StoreSize Unannounced { get; set; }
+}

@@ -1,0 +1,190 @@
+using Google.Protobuf;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Rpc;
+using RaftKv.Scheduling;
+using RaftKv.Server;
+using RaftKv.Wire;
+using Protocol = RaftKv.Wire.Protocol;
+
+namespace RaftKv.Sharding;
+
+/// <summary>
+/// Exchanges limits and the sizes of shards with all other nodes, also with those that share no shard with this one:
+/// their shards may fill the same follower. A node sends its report when that has changed, and gets one as the answer.
+/// </summary>
+internal sealed class LoadExchange : IRpcService
+{
+    private readonly ShardHost _host;
+    private readonly NodeCalls _calls;
+    private readonly Route _route;
+    private readonly BackgroundJob _exchanging;
+    private Peer[] _peers = [];
+    private bool _isDueAgain;
+
+    public LoadExchange(ShardHost host, NodeCalls calls, Route route)
+    {
+        _host = host;
+        _calls = calls;
+        _route = route;
+        _exchanging = new BackgroundJob(host.Background);
+        Loads.Node(OwnId).Room = new NodeRoom(host.Options.KeyValue.Limits.MaxStoreBytes, Node.Memory.LimitBytes);
+        Loads.AnnouncementDue += Start;
+        if (HasReports)
+            Node.Rpc.Register(route, this);
+    }
+
+    /// <summary>What this node has heard and measured.</summary>
+    public ShardLoads Loads { get; } = new();
+
+    /// <summary>The addresses that the exchange calls.</summary>
+    public IEnumerable<string> Addresses => _peers.Select(peer => peer.Node.Address);
+
+    private RaftNode Node => _host.Node;
+
+    private int OwnId => Node.Options.Id.Value;
+
+    private bool HasReports => Node.Options.Versions.Newest >= ProtocolVersions.WithReports;
+
+    /// <summary>Exchanges reports with the nodes of the map. A restarted node may know only its own shards.</summary>
+    public void BeginRound(ShardMap? map)
+    {
+        var members =
+            from server in _host.Shards
+            from member in server.Replica.Raft.Configuration.Members
+            select new ShardNode(ReplicaId.NodeOf(member.Id).Value, member.Address);
+        ShardNode[] nodes = [.. (map?.Nodes ?? []).Concat(members).DistinctBy(node => node.Id)];
+        if (map is not null)
+            Loads.Assign(nodes.Select(node => node.Id).Append(OwnId), map.Shards);
+        _peers = [.. nodes.Where(node => HasReports && node.Id != OwnId).Select(PeerFor)];
+        // An exchange that waits for a slow node must not hold back the figures of this one.
+        MeasureShards();
+        Start();
+    }
+
+    /// <summary>A node without data ignores the report, because it cannot tell its own cluster from another.</summary>
+    public void OnRequest(in Frame request, RpcReply reply)
+    {
+        if (!LoadReports.TryRead(request.Body, out var report))
+        {
+            reply.Reject("the report of the shards' sizes cannot be read");
+            return;
+        }
+
+        if (Node.Founding != 0 && report.Founding == Node.Founding && report.Node != OwnId)
+            LoadReports.Learn(report, Loads);
+        reply.Send(CreateReport().ToByteArray());
+    }
+
+    private Peer PeerFor(ShardNode node) =>
+        Array.Find(_peers, peer => peer.Node.Id == node.Id && peer.Node.Address == node.Address) ?? new Peer(node);
+
+    private void Start()
+    {
+        _isDueAgain = _exchanging.IsRunning;
+        if (!_isDueAgain)
+            _exchanging.Start(_ => ExchangeAsync(), then: StartIfDue);
+    }
+
+    private void StartIfDue()
+    {
+        if (_isDueAgain)
+            Start();
+    }
+
+    /// <summary>Writes may wait for the end, so it does not wait for nodes that have not answered last time.</summary>
+    private async Task ExchangeAsync()
+    {
+        var report = CreateReport();
+        foreach (var shard in Loads.Shards)
+            shard.BeginAnnouncement();
+        List<Task> awaited = [];
+        foreach (var peer in _peers.Where(peer => !peer.IsCalled && !report.Equals(peer.Told)))
+        {
+            if (peer.IsSilent)
+                _host.Background.Run(_ => CallAsync(peer, report));
+            else
+                awaited.Add(CallAsync(peer, report));
+        }
+
+        foreach (var call in awaited)
+            await call;
+        foreach (var shard in Loads.Shards)
+            shard.EndAnnouncement();
+    }
+
+    private async Task CallAsync(Peer peer, Protocol.LoadReport report)
+    {
+        peer.IsCalled = true;
+        var result = await _calls.AskAsync(peer.Node, _route, report.ToByteArray());
+        var answer = AnswerOf(peer, result);
+        peer.IsSilent = answer is null;
+        peer.Told = answer is null ? null : report;
+        if (answer is not null)
+            LoadReports.Learn(answer, Loads);
+        else if (result.Outcome == RpcOutcome.Rejected)
+            await AskOlderNodeAsync(peer.Node);
+        peer.IsCalled = false;
+    }
+
+    /// <summary>A node that has not got its first shard yet has no fingerprint.</summary>
+    private Protocol.LoadReport? AnswerOf(Peer peer, in RpcResult result)
+    {
+        if (result.Outcome != RpcOutcome.Replied || !LoadReports.TryRead(result.Body.Span, out var answer))
+            return null;
+        var isOfThisCluster = answer.Founding == 0 || answer.Founding == Node.Founding;
+        return isOfThisCluster && answer.Node == peer.Node.Id ? answer : null;
+    }
+
+    /// <summary>A node of 0.10.0 knows no reports, but its status has its limits.</summary>
+    private async Task AskOlderNodeAsync(ShardNode node)
+    {
+        if (await _calls.AskStatusAsync(node, _route.Group, CancellationToken.None) is { NodeMemoryBytes: > 0 } status)
+            Loads.Node(node.Id).Room = new NodeRoom(status.MaxStoreBytes, status.NodeMemoryBytes);
+    }
+
+    private Protocol.LoadReport CreateReport()
+    {
+        var report = LoadReports.OfLimits(Loads);
+        report.Shards.AddRange(MeasureShards().Select(LoadReports.Describe));
+        report.Founding = Node.Founding;
+        report.Node = OwnId;
+        return report;
+    }
+
+    /// <summary>Enters this node into its own <see cref="Loads"/>.</summary>
+    /// <returns>The shards whose states it has.</returns>
+    private List<ShardAccount> MeasureShards()
+    {
+        List<ShardAccount> measured = [];
+        foreach (var server in _host.Shards)
+        {
+            var (machine, raft) = (server.StateMachine, server.Replica.Raft);
+            if (server.Memory.Shard is not { } shard || machine.IsDropped || raft.IsBlank)
+                continue;
+            var size = StoreSize.Of(machine);
+            if (raft.Role == Role.Leader)
+                shard.Measure(server.Replica.Applied, size);
+            int[] members = [.. raft.Configuration.Members.Select(member => ReplicaId.NodeOf(member.Id).Value)];
+            shard.Learn(new ShardFigures(
+                server.Replica.Applied, size, machine.HistoryBytes, machine.State.Memory.CompactableBytes, members));
+            measured.Add(shard);
+        }
+
+        return measured;
+    }
+
+    private sealed class Peer(ShardNode node)
+    {
+        public ShardNode Node => node;
+
+        /// <summary>The last report, if the node has answered it.</summary>
+        public Protocol.LoadReport? Told { get; set; }
+
+        /// <summary>Whether the last call has failed.</summary>
+        public bool IsSilent { get; set; }
+
+        /// <summary>Whether a call is in progress.</summary>
+        public bool IsCalled { get; set; }
+    }
+}
