@@ -15,7 +15,7 @@ namespace RaftKv.Sim.Procedures;
 internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
 {
     /// <summary>The number of shards.</summary>
-    public const int Shards = 7;
+    public const int Shards = 6;
 
     /// <summary>A quota that is reached before the heap is full.</summary>
     public const int QuotaBytes = OperatorSettings.GrownHeapBytes * 40 / 100;

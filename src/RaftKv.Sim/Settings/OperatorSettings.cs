@@ -156,8 +156,10 @@ internal sealed record OperatorSettings
 
     private static SeedChoices Uneven(SeedChoices grown) => grown with
     {
-        Operator = grown.Operator! with { IsUneven = true },
+        Operator = grown.Operator! with { IsUneven = true, Procedures = 2 },
         Shards = UnevenStoreProcedures.Shards,
+        // No value moves to the disk here, so a long history would keep the heap of deleted keys.
+        HistoryBytes = [3_000],
         Limits = grown.Limits with { StoreBytes = [0, UnevenStoreProcedures.QuotaBytes] },
     };
 

@@ -1,11 +1,9 @@
-using Google.Protobuf;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Wire;
-using Protocol = RaftKv.Wire.Protocol;
 
 namespace RaftKv.Sharding;
 
@@ -65,7 +63,7 @@ internal sealed class LoadExchange : IRpcService
     /// <summary>A node without data ignores the report, because it cannot tell its own cluster from another.</summary>
     public void OnRequest(in Frame request, RpcReply reply)
     {
-        if (!LoadReports.TryRead(request.Body, out var report))
+        if (LoadReport.Decode(request.Body) is not { } report)
         {
             reply.Reject("the report of the shards' sizes cannot be read");
             return;
@@ -73,7 +71,7 @@ internal sealed class LoadExchange : IRpcService
 
         if (Node.Founding != 0 && report.Founding == Node.Founding && report.Node != OwnId)
             LoadReports.Learn(report, Loads);
-        reply.Send(CreateReport().ToByteArray());
+        reply.Send(EncodeReport());
     }
 
     private Peer PeerFor(ShardNode node) =>
@@ -95,11 +93,11 @@ internal sealed class LoadExchange : IRpcService
     /// <summary>Writes may wait for the end, so it does not wait for nodes that have not answered last time.</summary>
     private async Task ExchangeAsync()
     {
-        var report = CreateReport();
+        var report = EncodeReport();
         foreach (var shard in Loads.Shards)
             shard.BeginAnnouncement();
         List<Task> awaited = [];
-        foreach (var peer in _peers.Where(peer => !peer.IsCalled && !report.Equals(peer.Told)))
+        foreach (var peer in _peers.Where(peer => !peer.IsCalled && !report.AsSpan().SequenceEqual(peer.Told)))
         {
             if (peer.IsSilent)
                 _host.Background.Run(_ => CallAsync(peer, report));
@@ -113,13 +111,13 @@ internal sealed class LoadExchange : IRpcService
             shard.EndAnnouncement();
     }
 
-    private async Task CallAsync(Peer peer, Protocol.LoadReport report)
+    private async Task CallAsync(Peer peer, byte[] report)
     {
         peer.IsCalled = true;
-        var result = await _calls.AskAsync(peer.Node, _route, report.ToByteArray());
+        var result = await _calls.AskAsync(peer.Node, _route, report);
         var answer = AnswerOf(peer, result);
         peer.IsSilent = answer is null;
-        peer.Told = answer is null ? null : report;
+        peer.Told = answer is null ? [] : report;
         if (answer is not null)
             LoadReports.Learn(answer, Loads);
         else if (result.Outcome == RpcOutcome.Rejected)
@@ -128,9 +126,9 @@ internal sealed class LoadExchange : IRpcService
     }
 
     /// <summary>A node that has not got its first shard yet has no fingerprint.</summary>
-    private Protocol.LoadReport? AnswerOf(Peer peer, in RpcResult result)
+    private LoadReport? AnswerOf(Peer peer, in RpcResult result)
     {
-        if (result.Outcome != RpcOutcome.Replied || !LoadReports.TryRead(result.Body.Span, out var answer))
+        if (result.Outcome != RpcOutcome.Replied || LoadReport.Decode(result.Body.Span) is not { } answer)
             return null;
         var isOfThisCluster = answer.Founding == 0 || answer.Founding == Node.Founding;
         return isOfThisCluster && answer.Node == peer.Node.Id ? answer : null;
@@ -143,13 +141,10 @@ internal sealed class LoadExchange : IRpcService
             Loads.Node(node.Id).Room = new NodeRoom(status.MaxStoreBytes, status.NodeMemoryBytes);
     }
 
-    private Protocol.LoadReport CreateReport()
+    private byte[] EncodeReport()
     {
-        var report = LoadReports.OfLimits(Loads);
-        report.Shards.AddRange(MeasureShards().Select(LoadReports.Describe));
-        report.Founding = Node.Founding;
-        report.Node = OwnId;
-        return report;
+        var report = LoadReports.Create(Loads, MeasureShards()) with { Founding = Node.Founding, Node = OwnId };
+        return report.Encode();
     }
 
     /// <summary>Enters this node into its own <see cref="Loads"/>.</summary>
@@ -178,8 +173,8 @@ internal sealed class LoadExchange : IRpcService
     {
         public ShardNode Node => node;
 
-        /// <summary>The last report, if the node has answered it.</summary>
-        public Protocol.LoadReport? Told { get; set; }
+        /// <summary>The last report; empty unless the node has answered it.</summary>
+        public byte[] Told { get; set; } = [];
 
         /// <summary>Whether the last call has failed.</summary>
         public bool IsSilent { get; set; }

@@ -308,8 +308,8 @@ public sealed class ShardHost : IDisposable
         KvOperation.OpenSession or KvOperation.KeepAlive or KvOperation.CloseSession or KvOperation.Compact => null,
         KvOperation.Put or KvOperation.CompareAndSwap when request.Key == ShardMap.Key && request.Lease == 0
             && ShardMap.Decode(request.Value)?.Shards.Count == _shards => null,
-        KvOperation.CompareAndSwap when request.Key == LoadReports.LimitsKey && request.Lease == 0
-            && LoadReports.TryRead(request.Value.Span, out _) => null,
+        KvOperation.CompareAndSwap when request.Key == StoredLimits.Key && request.Lease == 0
+            && LoadReport.Decode(request.Value.Span) is not null => null,
         _ when request.IsReadOnly => null,
         _ => $"this group has nothing but the map of the {_shards} shards; change it with `client shards`",
     };

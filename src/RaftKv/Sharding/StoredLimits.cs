@@ -1,20 +1,27 @@
-using Google.Protobuf;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Scheduling;
 using RaftKv.Server;
+using RaftKv.Wire;
 
 namespace RaftKv.Sharding;
 
-/// <summary>Keeps the limits of all nodes in the controller, under <see cref="LoadReports.LimitsKey"/>.</summary>
+/// <summary>
+/// Keeps the limits of all nodes in the controller. After a power cut, nobody else knows those of a node that has not
+/// come back.
+/// </summary>
 internal sealed class StoredLimits(KvServer controller, ShardLoads loads, ShardCalls calls, BackgroundWork background)
 {
     private readonly BackgroundJob _storing = new(background);
 
+    /// <summary>The key in the controller. Its value is a <see cref="LoadReport"/> without shards.</summary>
+    public static KvKey Key { get; } = "limits";
+
     /// <summary>Takes the stored limits of nodes that have not reported.</summary>
     public void Read()
     {
-        if (ReadBytes() is { } bytes && LoadReports.TryRead(bytes.Span, out var stored))
+        if (ReadBytes() is { } bytes && LoadReport.Decode(bytes.Span) is { } stored)
             LoadReports.Learn(stored, loads);
     }
 
@@ -24,19 +31,19 @@ internal sealed class StoredLimits(KvServer controller, ShardLoads loads, ShardC
         if (controller.Replica.Raft.Role != Role.Leader || !loads.Nodes.Any(node => node.Room is { HasLimit: true }))
             return;
         var stored = ReadBytes();
-        var known = LoadReports.OfLimits(loads).ToByteArray();
+        var known = LoadReports.Create(loads, shards: []).Encode();
         if (stored is not { } bytes || !bytes.Span.SequenceEqual(known))
             _storing.Start(_ => SwapAsync(stored, known));
     }
 
-    private ReadOnlyMemory<byte>? ReadBytes() => controller.StateMachine.Read(LoadReports.LimitsKey);
+    private ReadOnlyMemory<byte>? ReadBytes() => controller.StateMachine.Read(Key);
 
     /// <summary>A new leader may not have applied the last limits yet, so it replaces only what it has read.</summary>
     private async Task SwapAsync(ReadOnlyMemory<byte>? stored, byte[] known)
     {
         try
         {
-            await calls.SwapAsync(LoadReports.LimitsKey, stored, known);
+            await calls.SwapAsync(Key, stored, known);
         }
         catch (ClerkException)
         {

@@ -4,7 +4,6 @@ using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sharding;
-using RaftKv.Terminals;
 
 namespace RaftKv.Node.Commands;
 

@@ -30,7 +30,7 @@ internal sealed class ShardOperations(SimCluster cluster, SeedConfiguration conf
     private bool _isOutgrowing;
 
     private bool HasLimits =>
-        configuration.Operations!.MemoryBytes > 0 || configuration.Storage.Limits.MaxStoreBytes > 0;
+        configuration.Operations?.MemoryBytes > 0 || configuration.Storage.Limits.MaxStoreBytes > 0;
 
     /// <summary>Records the maps among the commands of the controller.</summary>
     public void Applied(LogIndex index, KvCommand command, KvResult result)
