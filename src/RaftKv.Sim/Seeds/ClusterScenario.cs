@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "crossed",
+        "embedded", "crossed",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -40,6 +40,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
+        { Embedded: not null } => "embedded",
         { Bottleneck: not null } => "bottleneck",
         { Availability: not null } => "availability",
         { Directories: not null } => "directories",
@@ -91,6 +92,12 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
+        if (settings.Embedded is not null)
+        {
+            new EmbeddedSimulation(run, settings).Run();
+            return;
+        }
+
         if (settings.Bottleneck is not null)
         {
             var bottleneck = new BottleneckSimulation(run, settings);

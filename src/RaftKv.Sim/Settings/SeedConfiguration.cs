@@ -121,6 +121,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DirectorySettings? Directories { get; init; }
 
+    /// <summary>A user's programs, which replace the cluster and its clients; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public EmbeddedSettings? Embedded { get; init; }
+
     /// <summary>What a user has done in the page of <c>play</c>, in the order of time; null: no user.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public IReadOnlyList<UserAction>? Script { get; init; }

@@ -16,6 +16,9 @@ internal static class SeedKinds
     /// <summary>One in this many seeds is offered the faults of all other kinds.</summary>
     private const int SeedsPerCrossing = 10;
 
+    /// <summary>One in this many seeds runs a user's programs instead of the kind that it has drawn.</summary>
+    private const int SeedsPerEmbedding = 25;
+
     /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
     private static readonly (int Weight, SeedKind Kind)[] _plain =
     [
@@ -40,7 +43,8 @@ internal static class SeedKinds
             SeedKind.Bottleneck => (ChoicesOf(kind, choose) with { Kind = kind }).Draw(choose),
             _ => DrawShortages(DrawRestarts(DrawWithClients(kind, choose), choose), choose),
         };
-        return choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
+        seed = choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
+        return choose.Choose("embedded", SeedsPerEmbedding) == 0 ? EmbeddedSettings.Draw(choose) : seed;
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>

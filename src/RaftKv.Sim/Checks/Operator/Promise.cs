@@ -80,6 +80,10 @@ internal sealed record Promise(string Name, string Explanation)
         "a node that loses its files says so",
         "It withdraws from its cluster within seconds, keeps running for a backup, and leaves its other files alone.");
 
+    public static readonly Promise Embedded = new(
+        "a node in a user's program is as safe as `serve`",
+        "It keeps acknowledged writes, applies the stored users and fits into its heap, without a host's help.");
+
     public static readonly Promise Progress = new(
         "the operator's commands succeed", "When the faults have ended, each command ends, and the cluster works.");
 

@@ -1,0 +1,156 @@
+using System.Text;
+using RaftKv.Consensus;
+using RaftKv.Etcd;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
+using RaftKv.Wire;
+
+namespace RaftKv.Sim.Clients;
+
+/// <summary>
+/// A user's program on a host. It starts its node as the manual shows, with the default options. Unlike a
+/// <see cref="Machine"/>, it has no host that could add a protection.
+/// </summary>
+internal sealed class EmbeddedProgram
+{
+    /// <summary>The service that proposes its request to a group.</summary>
+    public static readonly ServiceId Service = new(ServiceId.FirstFree);
+
+    private readonly EmbeddedSettings _settings;
+    private readonly Configuration _founders;
+    private readonly SortedDictionary<GroupId, Replica<string?>> _replicas = [];
+    private RaftNode? _node;
+    private bool _isInstalled;
+
+    public EmbeddedProgram(SimWorld world, EmbeddedSettings settings, Member self, Configuration founders)
+    {
+        _settings = settings;
+        _founders = founders;
+        Self = self;
+        IsOlder = settings.BeginsOlder;
+        var first = settings.Entry == EmbeddedEntry.GroupsWithoutFirst ? 1 : 0;
+        Groups = [.. Enumerable.Range(first, settings.Groups).Select(group => new GroupId(group))];
+        Host = world.AddNode(self.Address, Boot);
+        Host.Start();
+    }
+
+    public Member Self { get; }
+
+    public SimNode Host { get; }
+
+    /// <summary>The groups that each start runs, in that order.</summary>
+    public List<GroupId> Groups { get; }
+
+    /// <summary>The name of the data directory. A new name is an empty directory.</summary>
+    public string Directory { get; set; } = Subdirectory.Root;
+
+    /// <summary>Whether the next start is the one that the operator has asked to found the groups.</summary>
+    public bool Inits { get; set; }
+
+    public bool IsOlder { get; set; }
+
+    /// <summary>The node; null until all its groups have started, and after its process has ended.</summary>
+    public RaftNode? Node => _node is { Loop.IsStopped: false } ? _node : null;
+
+    /// <summary>The store of the last start, if the program embeds one.</summary>
+    public KvServer? Store { get; private set; }
+
+    private ProtocolVersions Versions =>
+        IsOlder ? ProtocolVersions.Supported with { Newest = ProtocolVersions.WithTraces } : ProtocolVersions.Supported;
+
+    /// <summary>The data directory, for the process that runs now.</summary>
+    public IDisk OpenDirectory() => new Subdirectory(Host.Platform!.Disk, Directory, () => Task.CompletedTask);
+
+    /// <summary>Ends the process, and leaves the host up for an operator's command.</summary>
+    public void Stop() => Restart(isInstalled: false);
+
+    /// <summary>Ends the process, and starts the program.</summary>
+    public void Start() => Restart(isInstalled: true);
+
+    /// <summary>Starts a group of the running node. Call it on the node's loop.</summary>
+    public Task StartGroupAsync(GroupId group) => StartGroupAsync(_node!, group);
+
+    /// <summary>Reads a key linearizably. Call it on the node's loop.</summary>
+    public async Task<(bool IsAnswered, string? Value)> ReadAsync(GroupId group, string key)
+    {
+        if (Store is { } store)
+        {
+            if ((await store.Replica.ReadAsync()).Status != ReadStatus.Ready)
+                return (false, null);
+            return (true, store.StateMachine.Read(key) is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null);
+        }
+
+        var (outcome, value) = await _replicas[group].QueryAsync(Encoding.UTF8.GetBytes(key));
+        return (outcome.Status == ReadStatus.Ready, value);
+    }
+
+    private void Restart(bool isInstalled)
+    {
+        _isInstalled = isInstalled;
+        Host.Exit();
+        Host.Start();
+    }
+
+    // async void, so that an exception fails the seed.
+    private async void Boot(NodePlatform platform)
+    {
+        if (!_isInstalled)
+            return;
+        platform = platform with { Disk = OpenDirectory() };
+        if (_settings.Ending == EmbeddedEnding.Users)
+            platform = platform with { Network = new NamedPeers(platform.Network, IsMember, host => host) };
+        _node = await (_settings.Entry == EmbeddedEntry.Store ? StartStoreAsync(platform) : StartNodeAsync(platform));
+        Inits = false;
+    }
+
+    private bool IsMember(string address) => _founders.Members.Any(member => member.Address == address);
+
+    private ReplicaOptions ReplicaOptions() => new()
+    {
+        Raft = new RaftOptions { Id = Self.Id },
+        FirstStart = Inits || _settings.KeepsFounds ? FirstStart.Founds(_founders) : FirstStart.Refused,
+    };
+
+    private async Task<RaftNode> StartStoreAsync(NodePlatform platform)
+    {
+        var options = new KvServerOptions
+        {
+            ClusterId = SimCluster.ClusterId,
+            Address = Self.Address,
+            Replica = ReplicaOptions(),
+            Versions = Versions,
+        };
+        Store = await KvServer.StartAsync(options, platform);
+        // Only the first member has the etcd API. These are its services, without the web server.
+        if (_settings.Ending == EmbeddedEnding.Users && Self.Id.Value == 1)
+        {
+            var hasher = new QuickHasher(platform, platform.Entropy.NextUInt64);
+            _ = new EtcdServices(Store, options, platform, EtcdLimits.Default, hasher);
+        }
+
+        return Store.Node;
+    }
+
+    private async Task<RaftNode> StartNodeAsync(NodePlatform platform)
+    {
+        _replicas.Clear();
+        var node = new RaftNode(
+            new() { ClusterId = SimCluster.ClusterId, Id = Self.Id, Address = Self.Address, Versions = Versions },
+            platform);
+        foreach (var group in Groups)
+            await StartGroupAsync(node, group);
+        node.Serve(Service, ProposeAsync);
+        return node;
+    }
+
+    private async Task StartGroupAsync(RaftNode node, GroupId group) =>
+        _replicas[group] = await node.StartGroupAsync(group, ReplicaOptions(), new TextTable());
+
+    private async Task<ReadOnlyMemory<byte>> ProposeAsync(GroupId group, ReadOnlyMemory<byte> request) =>
+        new[] { (byte)(await _replicas[group].ProposeAsync(request)).Status };
+}
