@@ -2,7 +2,6 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
 
 namespace Samples;
 
@@ -16,6 +15,8 @@ internal static class LockServers
         var members = new Configuration(Enumerable.Range(1, 3).Select(id =>
             new Member(new NodeId(id), $"n{id}:1", MemberRole.Voter)));
         var servers = new Replica<LockResult>?[3];
+        // Like an operator's "init", this founds each server once. A later start never does, even without its data.
+        var toInit = members.Voters.ToHashSet();
         foreach (var member in members.Members)
             world.AddNode($"n{member.Id.Value}", platform => Boot(member, platform)).Start();
 
@@ -28,12 +29,9 @@ internal static class LockServers
 
         async void Boot(Member member, RaftKv.Platform.NodePlatform platform)
         {
-            var options = new ReplicaOptions
-            {
-                Raft = new RaftOptions { Id = member.Id },
-                FirstStart = FirstStart.Founds(members),
-                SnapshotEveryEntries = 100,
-            };
+            if (toInit.Remove(member.Id))
+                await RaftNode.FoundAsync("locks", member.Id, members, new(), platform.Disk);
+            var options = new ReplicaOptions { Raft = new RaftOptions { Id = member.Id }, SnapshotEveryEntries = 100 };
             var node = new RaftNode(
                 new RaftNodeOptions { ClusterId = "locks", Id = member.Id, Address = member.Address }, platform);
             servers[member.Id.Value - 1] = await node.StartGroupAsync(GroupId.First, options, new LockTable());

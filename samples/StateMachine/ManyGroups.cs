@@ -14,6 +14,8 @@ internal static class ManyGroups
         var members = new Configuration(Enumerable.Range(1, 3).Select(id =>
             new Member(new NodeId(id), $"n{id}", MemberRole.Voter)));
         var counters = new Replica<long>[3, 10];
+        // Like an operator's "init", this founds each server once. A later start never does, even without its data.
+        var toInit = members.Voters.ToHashSet();
         foreach (var member in members.Members)
             world.AddNode(member.Address, async platform =>
             {
@@ -22,7 +24,7 @@ internal static class ManyGroups
                 var options = new ReplicaOptions
                 {
                     Raft = new() { Id = member.Id },
-                    FirstStart = FirstStart.Founds(members)
+                    FirstStart = toInit.Remove(member.Id) ? FirstStart.Founds(members) : FirstStart.Refused,
                 };
                 for (var group = 0; group < 10; group++)
                     counters[member.Id.Value - 1, group] =

@@ -1,4 +1,5 @@
 using System.Runtime.ExceptionServices;
+using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Server;
@@ -14,7 +15,8 @@ internal static class RealServer
         var members = new Configuration(Enumerable.Range(1, 3).Select(member =>
             new Member(new NodeId(member), $"127.0.0.1:{7100 + member}", MemberRole.Voter)));
         var options = new ReplicaOptions { Raft = new RaftOptions { Id = new NodeId(id) } };
-        using var machine = new LocalMachine($"node{id}", $"data/node{id}");
+        using var logging = LoggerFactory.Create(log => log.AddSimpleConsole());
+        using var machine = new LocalMachine($"node{id}", $"data/node{id}", logging);
         var self = new RaftNodeOptions { ClusterId = "counters", Id = new(id), Address = $"127.0.0.1:{7100 + id}" };
         var server = await machine.RunAsync(async platform =>
         {

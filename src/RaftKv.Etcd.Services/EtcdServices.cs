@@ -34,11 +34,10 @@ internal sealed class EtcdServices : IDisposable
     /// <param name="limits">The limits of the API.</param>
     /// <param name="hasher">Hashes passwords off the loop.</param>
     /// <param name="url">Where clients reach this member.</param>
-    /// <param name="peers">The form of the members' URLs; <see langword="null"/>: any address, without TLS.</param>
     /// <param name="observer">Sees the requests of the member's own Clerk; <see langword="null"/>: nobody does.</param>
     public EtcdServices(
         KvServer server, KvServerOptions node, NodePlatform platform, EtcdLimits limits, IPasswordHasher hasher,
-        string url = "", PeerUrls? peers = null, IClerkObserver? observer = null)
+        string url = "", IClerkObserver? observer = null)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         _member = new MemberState(server.Replica, server.Node.Time, node.Replica.Raft.ElectionTimeout)
@@ -51,13 +50,14 @@ internal sealed class EtcdServices : IDisposable
         _answers = new ExitQueue(MemoryUse.Answers, memory, platform, node.Rpc.StallTimeout, limits);
         _events = new ExitQueue(MemoryUse.Events, memory, platform, node.Rpc.StallTimeout, limits);
         _others = new OtherMembers(_store, url);
-        _rules = ClerkAccess.Apply(server, platform);
+        _rules = server.GuardNode();
         _users = new UserDirectory(_rules, _store, _others);
         _memberRules = new MemberRules(_store, _rules);
         var access = new CallAccess(_store, _rules);
         var leases = new LeaseService(_store, access);
         var queue = new WaitingQueue(_store, leases, access);
-        var cluster = new ClusterService(_store, _others, peers ?? new PeerUrls(), _memberRules);
+        var peers = new PeerUrls(platform.UsesTls, platform.RequireAddress);
+        var cluster = new ClusterService(_store, _others, peers, _memberRules);
         Methods =
         [
             .. new KeyService(_store, access, _memberRules).Methods,

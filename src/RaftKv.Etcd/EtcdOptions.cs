@@ -7,6 +7,11 @@ namespace RaftKv.Etcd;
 /// <summary>Options of the etcd API of a node.</summary>
 public sealed record EtcdOptions
 {
+    /// <summary>The connections that a port always gets, however few file handles the process has.</summary>
+    internal const int FewestConnections = 16;
+
+    private readonly int? _maxConnections;
+
     /// <summary>Where to listen.</summary>
     public required IPEndPoint EndPoint { get; init; }
 
@@ -35,9 +40,14 @@ public sealed record EtcdOptions
 
     /// <summary>
     /// The most connections. While all are in use, the health check fails, and a few more serve only pages and the
-    /// calls of administrators. Default: as many as fit into a quarter of the memory, and at least 1,024.
+    /// calls of administrators. Default: as many as fit into a quarter of the memory, and at least 1,024. Either
+    /// way, clients get none of the file handles that the node needs for itself.
     /// </summary>
-    public int MaxConnections { get; init; } = ConnectionsInMemory;
+    public int MaxConnections
+    {
+        get => _maxConnections ?? ConnectionsInMemory;
+        init => _maxConnections = value;
+    }
 
     /// <summary>
     /// The longest request, at most 10 MiB. Default 1.5 MiB. The store's <see cref="KvLimits"/> for keys, values and
@@ -87,9 +97,6 @@ public sealed record EtcdOptions
     /// <summary>Called on the loop when the cluster has removed this member.</summary>
     internal Action? Removed { get; init; }
 
-    /// <summary>The form of the members' URLs.</summary>
-    internal Services.PeerUrls? Peers { get; init; }
-
     /// <summary>The address for clients.</summary>
     internal string Url
     {
@@ -113,6 +120,17 @@ public sealed record EtcdOptions
         TokenTtl = TokenTtl > TimeSpan.Zero ? TokenTtl : EtcdLimits.Default.TokenTtl,
         ProgressInterval = ProgressInterval > TimeSpan.Zero ? ProgressInterval : EtcdLimits.Default.ProgressInterval,
     };
+
+    /// <summary>The connections of the etcd port that leave enough of these handles for the node's own port.</summary>
+    internal static int ConnectionsWithin(int handles)
+    {
+        var forNodePort = Math.Min(handles / 4, new Rpc.RpcOptions().MaxConnections);
+        return Math.Max(FewestConnections, handles - forNodePort);
+    }
+
+    /// <summary>Fixes the default of <see cref="MaxConnections"/>, for the file handles of a process.</summary>
+    internal EtcdOptions FitTo(int handles) =>
+        this with { MaxConnections = _maxConnections ?? Math.Min(ConnectionsInMemory, ConnectionsWithin(handles)) };
 
     internal void Validate()
     {

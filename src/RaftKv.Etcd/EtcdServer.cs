@@ -50,15 +50,19 @@ public sealed class EtcdServer : IDisposable
         KvServer server, KvServerOptions node, NodePlatform platform, EtcdOptions options)
     {
         options.Validate();
+        options = options.FitTo(platform.HandlesForClients);
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         var limits = options.Limits.AllowingFor(node.Replica.Raft.ElectionTimeout);
-        var services = new EtcdServices(
-            server, node, platform, limits, new PasswordHasher(), options.Url, options.Peers);
+        var services = new EtcdServices(server, node, platform, limits, new PasswordHasher(), options.Url);
         services.Removed += options.Removed;
-        var probe = new HealthProbe(platform.Loop, TimeProvider.System) { Health = server.Node.Health };
+        var probe = new HealthProbe(platform.Loop, TimeProvider.System)
+        {
+            Health = server.Node.Health,
+            WhyStopped = () => WhyStopped(server.Replica),
+        };
         var health = new HealthService(probe);
         var pages = Pages(new HealthPages(probe, () => server.Replica.Raft, options.HasEtcdFlags), options.Metrics);
-        var limit = new ConnectionLimit(options, services.Memory, log);
+        var limit = new ConnectionLimit(options, platform.HighestHandle, services.Memory, log);
         server.Node.Health.Add(NodeHealth.Ports, limit.Fault);
         // A meter cannot have an instrument twice, so only the first API of a server is measured.
         (var meter, server.Meter) = (server.Meter, null);
@@ -100,6 +104,15 @@ public sealed class EtcdServer : IDisposable
 
         foreach (var (endPoint, _) in options.Listeners)
             EtcdLog.Serving(log, endPoint);
+        // With etcd's flags, the operator has chosen the scheme of each URL.
+        if (platform.UsesTls && options is { Tls: null, HasEtcdFlags: false })
+        {
+            var warning = $"this node uses TLS, but its etcd port {options.EndPoint} does not. Whoever reaches that "
+                + "port needs no certificate, and passwords travel in plaintext. Set EtcdOptions.Tls";
+            EtcdLog.Plaintext(log, warning);
+            server.Node.Health.AddWarning(() => warning);
+        }
+
         return etcd;
     }
 
@@ -120,6 +133,9 @@ public sealed class EtcdServer : IDisposable
         _loop.Post(_ => Peers?.Dispose(), null);
         _loop.Post(_ => _services.Dispose(), null);
     }
+
+    private static string? WhyStopped(IReplica replica) =>
+        replica.IsStopped ? replica.Fault ?? "the replica has stopped" : null;
 
     private static Dictionary<string, Func<string, Task<Page>>> Pages(HealthPages health, Func<string>? metrics)
     {

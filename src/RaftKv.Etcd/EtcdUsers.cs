@@ -1,4 +1,3 @@
-using RaftKv.Etcd.Users;
 using RaftKv.Platform;
 using RaftKv.Server;
 
@@ -10,9 +9,13 @@ namespace RaftKv.Etcd;
 public static class EtcdUsers
 {
     /// <summary>
-    /// Applies the users and roles to all clients of a node. The name in a client's certificate is its user, so this
-    /// has an effect on encrypted connections only. Call it on the node's loop, right after the server has started, on
-    /// every member.
+    /// Applies the users and roles of a store to all clients of its node, instead of <see cref="RaftNode.Access"/>.
+    /// The name in a client's certificate is its user, so this has an effect on encrypted connections only. Call it on
+    /// the node's loop. The users of group 0 apply without this call, and so do those of each store to its own clients.
     /// </summary>
-    public static void Apply(KvServer server, NodePlatform platform) => ClerkAccess.Apply(server, platform);
+    public static void Apply(KvServer server, NodePlatform platform)
+    {
+        server.Node.Access = null;
+        server.GuardNode();
+    }
 }

@@ -4,7 +4,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
-using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
@@ -155,7 +154,7 @@ internal sealed class ClassHostOptions
             Permissions = permissions,
         };
         server.Validate();
-        return NodeMemory.Fit(server);
+        return server;
     }
 
     /// <summary>A null means that an option is not set, as for a node. The binder assigns it, or else a zero.</summary>

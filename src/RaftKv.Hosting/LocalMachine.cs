@@ -20,6 +20,9 @@ public sealed class LocalMachine : IDisposable
     private readonly LoopThread _loop;
     private readonly SocketNetwork _network;
     private readonly FileDisk _disk;
+    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Action<Exception> _failed;
+    private Exception? _fault;
 
     /// <summary>Starts the loop and locks the directory.</summary>
     /// <param name="name">The name of the loop's thread.</param>
@@ -44,7 +47,8 @@ public sealed class LocalMachine : IDisposable
         var log = logging.CreateLogger("RaftKv.Sockets");
         var credentials = tls is null ? null : new TlsCredentials(tls, log, isNode: true);
         ServerTls = credentials is null ? null : () => credentials.CreateHandshake().ServerOptions();
-        _loop = new LoopThread(name, failed ?? ExceptionDispatchInfo.Throw);
+        _failed = failed ?? ExceptionDispatchInfo.Throw;
+        _loop = new LoopThread(name, Fail) { Ended = () => _ended.TrySetResult() };
         _network = new SocketNetwork(_loop, log, credentials: credentials);
         try
         {
@@ -61,6 +65,11 @@ public sealed class LocalMachine : IDisposable
             CollectorPauses = GC.GetTotalPauseDuration,
             FreeDiskBytes = _disk.FreeBytesAsync,
             LiveHeapBytes = Nodes.LiveHeap.Measure,
+            Memory = Nodes.NodeMemory.Budget,
+            HandlesForClients = FileHandles.ForClients,
+            HighestHandle = FileHandles.HighestForConnections,
+            UsesTls = credentials is not null,
+            RequireAddress = address => HostPort.ParseRemote(address),
         };
     }
 
@@ -96,11 +105,17 @@ public sealed class LocalMachine : IDisposable
 
     /// <summary>Runs an action on the loop. Any thread may call this.</summary>
     /// <returns>Completes when the action is done, with its result or exception.</returns>
+    /// <exception cref="ObjectDisposedException">
+    /// The loop has stopped before the action was done. The action may have begun, so its outcome is unknown.
+    /// </exception>
     public async Task<TResult> RunAsync<TResult>(Func<NodePlatform, Task<TResult>> action)
     {
         ArgumentNullException.ThrowIfNull(action);
         var done = new TaskCompletionSource<TResult>(TaskCreationOptions.RunContinuationsAsynchronously);
         _loop.Post(_ => Begin(), null);
+        await Task.WhenAny(done.Task, _ended.Task).ConfigureAwait(false);
+        if (!done.Task.IsCompleted)
+            throw new ObjectDisposedException("The machine's loop has stopped, so the outcome is unknown.", _fault);
         return await done.Task.ConfigureAwait(false);
 
         async void Begin()
@@ -116,11 +131,20 @@ public sealed class LocalMachine : IDisposable
         }
     }
 
-    /// <summary>Stops the loop, closes the connections and unlocks the directory.</summary>
+    /// <summary>Stops the loop, closes the connections and unlocks the directory. Calls in progress fail.</summary>
     public void Dispose()
     {
         _loop.Dispose();
+        Nodes.NodeMemory.Budget.Remove(node => node.Loop == _loop);
         _network.Dispose();
         _disk.Dispose();
+    }
+
+    private void Fail(Exception fault)
+    {
+        _fault = fault;
+        // The handler may wait for the callers.
+        _ended.TrySetResult();
+        _failed(fault);
     }
 }

@@ -22,6 +22,21 @@ public sealed record NodePlatform(
     /// <summary>The total time for which garbage collection has paused this process. For messages only.</summary>
     public Func<TimeSpan> CollectorPauses { get; init; } = static () => TimeSpan.Zero;
 
+    /// <summary>The heap that the node shares with all others in its process; <see langword="null"/>: none.</summary>
+    internal IProcessMemory? Memory { get; init; }
+
+    /// <summary>How many file handles the connections of clients may take.</summary>
+    internal int HandlesForClients { get; init; } = int.MaxValue;
+
+    /// <summary>The highest number of a file handle that an accepted connection may have.</summary>
+    internal int HighestHandle { get; init; } = int.MaxValue;
+
+    /// <summary>Whether the <see cref="Network"/> is encrypted.</summary>
+    internal bool UsesTls { get; init; }
+
+    /// <summary>Throws <see cref="FormatException"/> for an address that the network cannot dial.</summary>
+    internal Action<string>? RequireAddress { get; init; }
+
     /// <summary>Asks for the free space in <see cref="Disk"/>; the largest number if it is unknown.</summary>
     internal Func<ValueTask<long>> FreeDiskBytes { get; init; } = static () => new(long.MaxValue);
 

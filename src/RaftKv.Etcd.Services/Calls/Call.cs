@@ -6,6 +6,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Calls;
 

@@ -1,5 +1,5 @@
 using RaftKv.Etcd.Exit;
-using RaftKv.Etcd.Users;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Calls;
 

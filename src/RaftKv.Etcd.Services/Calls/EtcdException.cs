@@ -22,6 +22,9 @@ internal sealed class EtcdException(GrpcStatus status, string message) : Excepti
     /// <summary>The member lacks the memory for the call now. Clients retry later.</summary>
     public static EtcdException TooManyRequests() => Of(GrpcStatus.ResourceExhausted, "too many requests");
 
+    /// <summary>The caller lacks a permission.</summary>
+    public static EtcdException Denied() => Of(GrpcStatus.PermissionDenied, "permission denied");
+
     /// <summary>The request is too large.</summary>
     public static EtcdException TooLarge() => Of(GrpcStatus.InvalidArgument, "request is too large");
 

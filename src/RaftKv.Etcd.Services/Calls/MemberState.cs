@@ -23,6 +23,9 @@ internal sealed class MemberState : IDisposable
         (_replica, _electionTimeout) = (replica, electionTimeout);
         _timer = time.CreateIdleTimer(Check);
         replica.Notices.Changed += ArmIfInDoubt;
+        replica.Ended += _ended.Cancel;
+        if (replica.IsStopped)
+            _ended.Cancel();
         ArmIfInDoubt();
     }
 
@@ -35,7 +38,7 @@ internal sealed class MemberState : IDisposable
     /// <summary>Ends the next time that this member has known no leader for several election time-outs.</summary>
     public CancellationToken LeaderLost => _leaderLost.Token;
 
-    /// <summary>Ends when the removal of this member is committed, or when it stops.</summary>
+    /// <summary>Ends when the removal of this member is committed, or when it or its replica stops.</summary>
     public CancellationToken Ended => _ended.Token;
 
     /// <summary>Knows of a removal that this member has missed.</summary>
@@ -48,6 +51,7 @@ internal sealed class MemberState : IDisposable
     public void Dispose()
     {
         _replica.Notices.Changed -= ArmIfInDoubt;
+        _replica.Ended -= _ended.Cancel;
         _timer.Dispose();
         _ended.Cancel();
     }
@@ -56,7 +60,7 @@ internal sealed class MemberState : IDisposable
     private void ArmIfInDoubt()
     {
         var raft = _replica.Raft;
-        if (_isArmed || (raft.HasLeaderAndData && !raft.IsRemoved))
+        if (_isArmed || _replica.IsStopped || (raft.HasLeaderAndData && !raft.IsRemoved))
             return;
         _isArmed = true;
         _timer.FireIn(_electionTimeout);

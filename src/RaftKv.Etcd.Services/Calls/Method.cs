@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Users;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Calls;
 

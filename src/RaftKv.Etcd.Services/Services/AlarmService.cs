@@ -1,6 +1,8 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using AlarmAction = RaftKv.Etcd.Protocol.AlarmRequest.Types.AlarmAction;
 
 namespace RaftKv.Etcd.Services;
@@ -31,7 +33,7 @@ internal sealed class AlarmService(Store store)
         if (!Enum.IsDefined(request.Action) || !Enum.IsDefined(request.Alarm))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "unknown alarm or action");
         // Any linearizable read brings this member up to date. It works with a leader that knows no alarms, too.
-        var read = await store.ExecuteAsync(KvRequest.Get(Users.UserRules.Key), call.Cancellation);
+        var read = await store.ExecuteAsync(KvRequest.Get(UserRules.Key), call.Cancellation);
         var raised = await store.ReadStateAsync(() => store.StateMachine.Alarms.Raised, call);
         var response = new AlarmResponse { Header = store.Header(read.Revision) };
         var asked = new KvAlarm((KvAlarmKind)request.Alarm, request.MemberID);

@@ -108,7 +108,7 @@ internal sealed class ElectionService(Store store, WaitingQueue queue, CallAcces
             if (call.IsEnding)
                 return true;
             if (!access.MayStillRead(WaitingQueue.RangeOf(request.Name), call))
-                throw Access.Denied();
+                throw EtcdException.Denied();
             told = (item.Key, item.ModRevision);
             await call.WriteAsync(
                 new LeaderResponse { Header = store.Header(key.Revision), Kv = RangeConversion.ToKeyValue(item) });

@@ -48,7 +48,7 @@ internal static class Failures
         KvReason.FutureRevision =>
             EtcdException.Of(GrpcStatus.OutOfRange, "mvcc: required revision is a future revision"),
         KvReason.LeaseNotFound or KvReason.InvalidLeaseId => LeaseNotFound(),
-        KvReason.PermissionDenied => Users.Access.Denied(),
+        KvReason.PermissionDenied => EtcdException.Denied(),
         KvReason.LeaseExists => EtcdException.Of(GrpcStatus.FailedPrecondition, "lease already exists"),
         KvReason.KeyNotFound => KeyNotFound(),
         KvReason.StoreFull or KvReason.NoSpace =>

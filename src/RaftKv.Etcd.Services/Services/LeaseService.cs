@@ -144,7 +144,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
         void Show(KvKey key)
         {
             if (user?.MayRead(KvScan.Of(key)) == false)
-                throw Access.Denied();
+                throw EtcdException.Denied();
             response.Keys.Add(UnsafeByteOperations.UnsafeWrap(key.Bytes));
         }
     }

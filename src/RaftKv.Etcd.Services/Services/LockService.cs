@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Etcd.Services;

@@ -1,6 +1,5 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
@@ -164,7 +163,7 @@ internal sealed class WatchSet(
             Header = new ResponseHeader(store.Header()) { Revision = 0 },
             WatchId = watch.Id,
             Canceled = true,
-            CancelReason = ReasonOf(Access.Denied()),
+            CancelReason = ReasonOf(EtcdException.Denied()),
         });
     }
 

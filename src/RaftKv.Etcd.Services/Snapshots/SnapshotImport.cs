@@ -3,9 +3,9 @@ using System.Security.Cryptography;
 using System.Text;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Snapshots;
 

@@ -5,6 +5,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Snapshots;
 

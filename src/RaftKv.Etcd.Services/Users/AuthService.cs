@@ -3,6 +3,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Users;
 

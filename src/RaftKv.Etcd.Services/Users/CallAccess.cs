@@ -1,6 +1,7 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Users;
 
@@ -57,7 +58,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
             return;
         try
         {
-            permit(AccessOfWaiting(call) ?? throw Access.Denied());
+            permit(AccessOfWaiting(call) ?? throw EtcdException.Denied());
         }
         catch (EtcdException)
         {
@@ -84,7 +85,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
             using var slice = share.BeginSlice();
             store.Turns.Add(1);
             if (!access.MayUseLease(request, id, store.StateMachine.State.Leases))
-                throw Access.Denied();
+                throw EtcdException.Denied();
         }
     }
 

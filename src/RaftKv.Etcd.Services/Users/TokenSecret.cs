@@ -1,6 +1,7 @@
 using Google.Protobuf;
 using RaftKv.Client;
 using RaftKv.Platform;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Users;
 

@@ -1,3 +1,5 @@
+using RaftKv.Server;
+
 namespace RaftKv.Etcd.Users;
 
 /// <summary>

@@ -3,6 +3,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
+using RaftKv.Server;
 
 namespace RaftKv.Etcd.Users;
 

@@ -14,7 +14,12 @@ internal static class LiveHeap
     /// <summary>Less garbage than this share of the limit is not worth a full collection.</summary>
     private const int LeastGarbagePercent = 10;
 
+    /// <summary>Each turn of a replica asks for the figure, and the runtime allocates for each answer.</summary>
+    private const int MsBetweenReadings = 100;
+
     private static long _nextCollectionMs;
+    private static long _nextReadingMs;
+    private static long _recentBytes;
 
     public static long Bytes
     {
@@ -22,7 +27,25 @@ internal static class LiveHeap
         {
             var blocking = GC.GetGCMemoryInfo(GCKind.FullBlocking);
             var background = GC.GetGCMemoryInfo(GCKind.Background);
-            return (blocking.Index > background.Index ? blocking : background).PromotedBytes;
+            var promoted = (blocking.Index > background.Index ? blocking : background).PromotedBytes;
+            // While a program builds a cache, a background collection can report more than the whole heap has.
+            return Math.Min(promoted, GC.GetTotalMemory(forceFullCollection: false));
+        }
+    }
+
+    /// <summary>The <see cref="Bytes"/> of a moment ago. This is cheap, and starts no collection.</summary>
+    public static long RecentBytes
+    {
+        get
+        {
+            var now = Environment.TickCount64;
+            if (now >= _nextReadingMs)
+            {
+                _nextReadingMs = now + MsBetweenReadings;
+                _recentBytes = Bytes;
+            }
+
+            return _recentBytes;
         }
     }
 

@@ -10,10 +10,13 @@ internal static class NodeMemory
     /// <summary>The runtime knows the limits of a container and of <c>DOTNET_GCHeapHardLimit</c>.</summary>
     public static long LimitBytes => GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
 
+    /// <summary>The budget of all nodes in this process that have no account from <see cref="Fit"/>.</summary>
+    public static MemoryBudget Budget { get; } = new(LimitBytes, () => LiveHeap.RecentBytes);
+
     /// <summary>The default quota of <c>serve</c>. It counts more for a key than the heap needs.</summary>
     public static long DefaultQuotaBytes => new MemoryPolicy(LimitBytes).DefaultQuotaBytes;
 
-    /// <summary>Gives a server an account, and lowers the limits that are too high for it.</summary>
+    /// <summary>Gives a server the whole heap, and lowers the limits that are too high for it.</summary>
     /// <param name="server">The settings of the server.</param>
     /// <param name="valueMegabytes">The most memory for values; 0: what the node can spare.</param>
     /// <param name="createScratchFile">Creates files for values; <see langword="null"/>: they stay in memory.</param>

@@ -73,6 +73,9 @@ internal sealed class LoopThread : NodeLoop, IThreadedLoop, IDisposable
     /// </summary>
     public Action? BetweenTurns { get; set; }
 
+    /// <summary>Called on the loop's thread after its last turn.</summary>
+    public Action? Ended { get; init; }
+
     /// <inheritdoc/>
     public void CancelElsewhere(CancellationTokenSource source)
     {
@@ -168,6 +171,7 @@ internal sealed class LoopThread : NodeLoop, IThreadedLoop, IDisposable
         }
 
         _poller.Dispose();
+        Ended?.Invoke();
         _ended.Set();
     }
 

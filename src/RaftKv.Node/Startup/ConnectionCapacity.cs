@@ -12,8 +12,6 @@ namespace RaftKv.Node.Startup;
 /// <param name="InMemory">The connections of one port that fit into the memory.</param>
 internal readonly record struct ConnectionCapacity(int Handles, int InMemory)
 {
-    private const int Fewest = 16;
-
     private static readonly RpcOptions _defaults = new();
 
     /// <summary>The room in this process.</summary>
@@ -25,8 +23,7 @@ internal readonly record struct ConnectionCapacity(int Handles, int InMemory)
         if (options.EtcdPort == 0)
             return 0;
         var wanted = options.EtcdMaxConnections > 0 ? options.EtcdMaxConnections : InMemory;
-        var forNodePort = Math.Min(Handles / 4, _defaults.MaxConnections);
-        return Math.Min(wanted, Math.Max(Fewest, Handles - forNodePort));
+        return Math.Min(wanted, EtcdOptions.ConnectionsWithin(Handles));
     }
 
     /// <summary>The settings of the node's own port. A long election time-out says that the network is slow.</summary>
@@ -35,7 +32,7 @@ internal readonly record struct ConnectionCapacity(int Handles, int InMemory)
         var elections = 2 * TimeSpan.FromMilliseconds(options.ElectionTimeoutMs);
         return _defaults with
         {
-            MaxConnections = Math.Clamp(Handles - ForEtcd(options), Fewest, InMemory),
+            MaxConnections = Math.Clamp(Handles - ForEtcd(options), EtcdOptions.FewestConnections, InMemory),
             StallTimeout = new TimeSpan(
                 Math.Clamp(elections.Ticks, _defaults.StallTimeout.Ticks, _defaults.IdleTimeout.Ticks)),
         };

@@ -2,8 +2,6 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
-using RaftKv.Etcd.Services;
-using RaftKv.Etcd.Users;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
@@ -215,12 +213,8 @@ internal sealed class NodeHost : IDisposable
                 Network = new SeveralListeners(platform.Network, _settings.PeerListeners),
             });
             (var server, options) = (_store.Server, _store.Options);
-            if (_store.Shards is null)
-            {
-                var users = ClerkAccess.Apply(server, platform);
-                SalvageWarning.LogIfSalvaged(_options.DataDirectory, users, log);
-            }
-
+            if (server.Users is { } users)
+                SalvageWarning.LogIfSalvaged(_options.DataDirectory, users.Rules, log);
             if (MemberNote.Delete(_options.DataDirectory) is { } undeleted)
                 NodeLog.Remark(log, undeleted);
             Inform(server.Node.Health);
@@ -279,13 +273,7 @@ internal sealed class NodeHost : IDisposable
 
     private EtcdOptions Complete(EtcdOptions etcd, ILogger log)
     {
-        var peers = new PeerUrls(_machine.Credentials is not null, address => HostPort.ParseRemote(address));
-        etcd = etcd with
-        {
-            Tls = _machine.ServerTls,
-            Metrics = _metrics.Write,
-            Peers = peers,
-        };
+        etcd = etcd with { Tls = _machine.ServerTls, Metrics = _metrics.Write };
         return _settings is null ? etcd : etcd with
         {
             Tls = _forClients is null ? null : () => _forClients.CreateHandshake().ServerOptions(),

@@ -1,7 +1,7 @@
 using Microsoft.Extensions.Logging;
-using RaftKv.Etcd.Users;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
+using RaftKv.Server;
 
 namespace RaftKv.Node.Startup;
 

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
@@ -161,12 +160,10 @@ internal sealed class SimCluster
         machine.Host.DiskFaults.MeanLatency = _configuration.Faults.FlushLatency;
         machine.Host.DiskFaults.FollowsWindows = _configuration.HeldFileEvery > TimeSpan.Zero;
         (_turnLengths ??= new(_world)).Add(machine);
-        machine.Serving += (node, platform) =>
+        machine.Serving += (node, _) =>
         {
             if (_configuration.VariesOptions)
                 TraceOptions(node.Options);
-            if (node.Shards is null)
-                ClerkAccess.Apply(node.Server, platform);
         };
         return machine;
     }

@@ -1,7 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
@@ -72,7 +71,7 @@ internal sealed class InternalKeyProcedures(Site site)
         foreach (var node in site.Cluster.Nodes)
         {
             Promise.Refusal.Require(
-                node.Server?.Node.Access?.Permits("nobody", KvRequest.Get("k0")) != true,
+                node.Server?.Access?.Permits("nobody", KvRequest.Get("k0")) != true,
                 $"{node.Address} lets everybody in after the users were overwritten");
         }
     }

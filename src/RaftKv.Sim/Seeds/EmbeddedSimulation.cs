@@ -39,7 +39,7 @@ internal sealed class EmbeddedSimulation(ScenarioRun run, SeedConfiguration conf
             EmbeddedEnding.SecondRestore => () => lives.BeginTwice(restores: true),
             EmbeddedEnding.FirstGroupLeaves => lives.LetFirstGroupLeave,
             EmbeddedEnding.Users => protections.RequireUsers,
-            EmbeddedEnding.SmallHeap => () => { },
+            EmbeddedEnding.SmallHeap => protections.RequireBoundedMemory,
             EmbeddedEnding.FaultInGroup => protections.RequireLocalFaults,
             _ => throw new InvalidOperationException($"{_settings.Ending} is no ending."),
         };

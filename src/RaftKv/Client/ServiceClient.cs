@@ -22,7 +22,7 @@ public sealed class ServiceClient(NodePlatform platform, string clusterId, strin
     /// <param name="request">The request.</param>
     /// <param name="timeout">How long to wait.</param>
     /// <exception cref="ClerkUnavailableException">The service has not received the request.</exception>
-    /// <exception cref="ClerkOutcomeUnknownException">The service may have received the request.</exception>
+    /// <exception cref="ClerkOutcomeUnknownException">The service may have received the request, or threw.</exception>
     public async Task<ReadOnlyMemory<byte>> CallAsync(
         ServiceId service, GroupId group, ReadOnlyMemory<byte> request, TimeSpan timeout)
     {
@@ -30,6 +30,8 @@ public sealed class ServiceClient(NodePlatform platform, string clusterId, strin
         return result.Outcome switch
         {
             RpcOutcome.Replied => result.Body,
+            RpcOutcome.Rejected when HasServiceFailed(result) =>
+                throw new ClerkOutcomeUnknownException($"At {address}, {result.Reason}", null),
             RpcOutcome.NotSent or RpcOutcome.Refused or RpcOutcome.Rejected or RpcOutcome.TooLarge =>
                 throw new ClerkUnavailableException($"{address} has not received the request: {result.Reason}."),
             _ => throw new ClerkOutcomeUnknownException($"{address} has not responded: {result.Reason}.", null),
@@ -38,4 +40,7 @@ public sealed class ServiceClient(NodePlatform platform, string clusterId, strin
 
     /// <summary>Closes the connection. Calls without a response fail.</summary>
     public void Dispose() => _channel.Dispose();
+
+    private static bool HasServiceFailed(RpcResult result) =>
+        result.Reason?.StartsWith(RequestRejection.ServiceHasFailed, StringComparison.Ordinal) == true;
 }

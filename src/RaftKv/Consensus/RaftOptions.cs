@@ -9,6 +9,8 @@ public delegate int RandomBelow(int exclusiveMax);
 /// <summary>Settings of the consensus core.</summary>
 public sealed record RaftOptions
 {
+    private readonly long? _maxUncommittedBytes;
+
     /// <summary>This server's id.</summary>
     public required NodeId Id { get; init; }
 
@@ -78,9 +80,16 @@ public sealed record RaftOptions
 
     /// <summary>
     /// The most payload bytes of entries that are not yet both committed and durable here. Beyond it, the leader
-    /// answers <see cref="ProposalStatus.Busy"/>.
+    /// answers <see cref="ProposalStatus.Busy"/>. Default: 64 MiB, but at most a quarter of the memory for logs.
     /// </summary>
-    public long MaxUncommittedBytes { get; init; } = 64 * 1024 * 1024;
+    public long MaxUncommittedBytes
+    {
+        get => _maxUncommittedBytes ?? (64 * 1024 * 1024);
+        init => _maxUncommittedBytes = value;
+    }
+
+    /// <summary>Whether the program has set <see cref="MaxUncommittedBytes"/>.</summary>
+    internal bool HasMaxUncommittedBytes => _maxUncommittedBytes is not null;
 
     /// <summary>
     /// How long a member waits when it asks another one, including the time to connect. A cluster on a slow network has

@@ -39,6 +39,12 @@ public sealed record ServerStatus(
     /// <summary>How many groups the node runs and leads. Both are 0 if it has only one, and before 0.10.0.</summary>
     internal (int All, int Led) Groups { get; init; }
 
+    /// <summary>See <see cref="RaftOptions.ElectionPriority"/>. It is the highest before 0.11.0.</summary>
+    internal int ElectionPriority { get; init; } = RaftOptions.HighestPriority;
+
+    /// <summary>Whether a running replica has a user's own state machine. Only a store has sessions.</summary>
+    internal bool HasOwnStateMachine => Connections is not null && MaxSessions == 0;
+
     /// <summary>Whether the server is still reading its data. Until then, the rest of the status is unknown.</summary>
     public bool IsStarting { get; init; }
 

@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Server;
 
 namespace RaftKv.Maintenance;
 
@@ -13,6 +14,11 @@ internal sealed class ClusterStatus(int shard = 0)
         "Check the addresses, and start the nodes that are down: that loses nothing. Large shards take minutes to "
         + "load after a start. If a majority is lost for good, `raftkv recover` makes a new cluster from the data of a "
         + "node that has survived.";
+
+    /// <summary>The same for a user's own state machine, whose commands <c>raftkv recover</c> cannot apply.</summary>
+    public const string OwnMachineWithoutMajority =
+        "Check the addresses, and start the nodes that are down: that loses nothing. If a majority is lost for good, "
+        + "your program can make a new cluster from the data of a node that has survived, with ClusterRecovery.";
 
     private static readonly TimeSpan _stuck = TimeSpan.FromSeconds(1);
 
@@ -153,7 +159,14 @@ internal sealed class ClusterStatus(int shard = 0)
         if (alike.Length < 2)
             return null;
         var odd = string.Join(" and ", alike.Skip(1).SelectMany(names => names));
-        var advice = alike[0].Length > alike[1].Length ? $" Replace {odd}." : "";
+        var advice = alike[0].Length > alike[1].Length ? $" {AdviceOnMinority(odd)}" : "";
         return $"After entry {latest!.Key}, {odd} has other data than {string.Join(" and ", alike[0])}.{advice}";
     }
+
+    /// <summary>The majority is wrong if one of its members has lost its directory, and has voted again.</summary>
+    private string AdviceOnMinority(string odd) =>
+        Known.Any(server => server.Warnings.Contains(GroupFounding.RepeatedWarning))
+            ? $"Do not delete the data of {odd}: if a member has started with an empty directory, it has acknowledged "
+                + "writes that the others have lost. Stop the clients, and compare the data before you replace a node."
+            : $"Keep a copy of the directory of {odd}, which may have writes that the others lack. Then replace {odd}.";
 }

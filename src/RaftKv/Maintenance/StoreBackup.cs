@@ -63,7 +63,9 @@ internal static class StoreBackup
         await using var ours = clerk.Within(life.Founding, life.Incarnation);
         var asked = endpoints.Select(answer => answer.Address).ToHashSet();
         var silent = SilentOf(endpoints).ToHashSet();
-        if (ours.Group != GroupId.First || await ReadMapAsync(ours, cancellationToken) is not { } map)
+        var mayHaveShards = ours.Group == GroupId.First
+            && !endpoints.Exists(answer => answer.Status is { HasOwnStateMachine: true });
+        if (!mayHaveShards || await ReadMapAsync(ours, cancellationToken) is not { } map)
             return [await SaveGroupAsync(ours, name)];
         var parts = new List<SavedPart>();
         await BackupWriter.WriteShardsAsync(disk, name, map.Version, map.Shards.Count, async (shard, file) =>

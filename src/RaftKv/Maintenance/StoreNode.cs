@@ -52,13 +52,13 @@ internal sealed partial class StoreNode(
         var store = options.Server.KeyValue with { HoldsOneState = options.Server.KeyValue.Class is null };
         options = options with { Server = options.Server with { KeyValue = store } };
         var plan = options.Plan;
-        var ofServer = options.Server with { NodesReturn = shards > 0, KeepsIncarnation = true };
+        var ofServer = options.Server with { NodesReturn = shards > 0 };
         if (shards > 0)
             ofServer = ofServer with { Replica = LogShare.Fit(ofServer.Replica, store.Memory, shards) };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
         if (plan is not null)
-            server.Node.MayEnterLate = new LateFounder(server.Node, server.Replica, options.Server, plan).MayHear;
+            server.Node.Lives.MayEnterLate = new LateFounder(server.Node, server.Replica, options.Server, plan).MayHear;
         JoiningNode.Guard(server.Node, server.Replica, options, log);
         server.Node.Health.Configured = options.Members;
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };

@@ -60,15 +60,18 @@ internal sealed class StoreRecovery : IDisposable
     /// <exception cref="IOException">The disk fails, is empty or damaged, or belongs to another node.</exception>
     public static async Task<StoreRecovery> OpenAsync(KvServerOptions options, int shards, IDisk disk)
     {
-        var recovery = new StoreRecovery(options, disk, (await StoreLayout.FindAsync(options, shards, disk)).Shards);
+        StoreRecovery? recovery = null;
         try
         {
+            recovery = new StoreRecovery(options, disk, (await StoreLayout.FindAsync(options, shards, disk)).Shards);
             await recovery.ReadAsync(disk, recovery.Self);
             return recovery;
         }
-        catch
+        catch (Exception failure)
         {
-            recovery.Dispose();
+            recovery?.Dispose();
+            if (failure is InvalidDataException unreadable)
+                throw StoreEvidence.RefusalOfSnapshot(options.Replica.Raft.Id, unreadable);
             throw;
         }
     }
@@ -210,6 +213,10 @@ internal sealed class StoreRecovery : IDisposable
                 await StoredState.ReplayAsync(Newest(group)!.Data, store);
             return await use(store);
         }
+        catch (InvalidDataException unreadable)
+        {
+            throw StoreEvidence.RefusalOfSnapshot(Newest(group)?.Node ?? Self, unreadable);
+        }
         finally
         {
             store.Close();
@@ -223,6 +230,8 @@ internal sealed class StoreRecovery : IDisposable
         var reader = new KvStateMachine(new KvOptions { Class = _options.KeyValue.Class });
         var log = await StoredMembers.ReadAsync(data, reader.WhyUnreadable);
         RequireHost(node, log);
+        var (_, state) = data;
+        StoreEvidence.Require(node, state.Snapshot, state.Entries);
         return new Copy(storage, node, group.Value, replica, data, log);
     }
 

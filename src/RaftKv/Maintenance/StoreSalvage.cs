@@ -71,6 +71,7 @@ internal sealed class StoreSalvage
         if (!IsAlone(kept.Configuration) || !IsAlone(log.LastMembers ?? kept.Configuration))
             return null;
         StoreRecovery.RequireHost(self, kept);
+        StoreEvidence.Require(self, snapshot, log.Entries);
         return new StoreSalvage(options, disk, snapshot, log) { Kept = kept };
 
         bool IsAlone(Configuration members) => members is { IsJoint: false, Voters: [var only] } && only == self;

@@ -36,6 +36,7 @@ internal class StoreStatus
     /// <summary>What to do without a majority. A large store lacks one for minutes when all its nodes start.</summary>
     public string AdviceWithoutMajority => First.Known.Any(server => server is { IsStarting: true, StartBytes: > 0 })
         ? "Some nodes are still reading their data. Wait for them, and start the nodes that are down."
+        : First.Known.Any(server => server.HasOwnStateMachine) ? ClusterStatus.OwnMachineWithoutMajority
         : ClusterStatus.WithoutMajority;
 
     /// <summary>Asks the endpoints of a Clerk, and then all nodes that they name.</summary>

@@ -6,6 +6,8 @@ namespace RaftKv.Rpc;
 /// <summary>Settings of connections between nodes and from clients.</summary>
 public sealed record RpcOptions
 {
+    private readonly long? _maxBufferedBytes;
+
     /// <summary>
     /// The largest message body in bytes. A larger message closes the connection before any memory is allocated for it.
     /// </summary>
@@ -53,9 +55,17 @@ public sealed record RpcOptions
     /// <summary>
     /// The memory that all connections of a server may use together for unfinished messages and unread replies. A
     /// quarter is reserved for other servers, and each share has room for two messages of <see cref="MaxBodyBytes"/>.
-    /// Beyond the limit, the server closes the connections that use the most.
+    /// Beyond the limit, the server closes the connections that use the most. Default: 256 MiB, but at most a tenth of
+    /// the heap.
     /// </summary>
-    public long MaxBufferedBytes { get; init; } = 256L * 1024 * 1024;
+    public long MaxBufferedBytes
+    {
+        get => _maxBufferedBytes ?? (256L * 1024 * 1024);
+        init => _maxBufferedBytes = value;
+    }
+
+    /// <summary>Whether the program has set <see cref="MaxBufferedBytes"/>.</summary>
+    internal bool HasMaxBufferedBytes => _maxBufferedBytes is not null;
 
     internal Sizes Sizes { get; init; } = Sizes.Default;
 

@@ -17,6 +17,12 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>The memory for the process's heap; 0: no limit.</summary>
     public long LimitBytes => limitBytes;
 
+    /// <summary>
+    /// The budget that the node shares with the others in a user's process. Their memory counts towards its limits.
+    /// <see langword="null"/>: the node has the heap for itself.
+    /// </summary>
+    public MemoryBudget? Budget { get; init; }
+
     /// <summary>The shares of that memory.</summary>
     public MemoryPolicy Policy => new(limitBytes);
 
@@ -35,9 +41,8 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>The memory that is left for clients' work, without the part that is kept for small work.</summary>
     public long UnreservedBytes => Policy.LargeWorkLimit(StoreBytes) - UnmovableBytes;
 
-    private long StoreBytes => BytesOf(MemoryUse.Keys) + BytesOf(MemoryUse.History);
-
-    private long UnmovableBytes
+    /// <summary>The memory of this node that cannot move to the disk.</summary>
+    public long OwnUnmovableBytes
     {
         get
         {
@@ -48,8 +53,15 @@ internal sealed class MemoryAccount(long limitBytes = 0)
         }
     }
 
+    private long UnmovableBytes => Budget?.UnmovableBytes ?? OwnUnmovableBytes;
+
+    private long StoreBytes => SharedBytesOf(MemoryUse.Keys) + SharedBytesOf(MemoryUse.History);
+
     /// <summary>The present memory of a use.</summary>
     public long BytesOf(MemoryUse use) => _bytes[(int)use];
+
+    /// <summary>The present memory of a use on all nodes of the <see cref="Budget"/>.</summary>
+    public long SharedBytesOf(MemoryUse use) => Budget?.BytesOf(use) ?? BytesOf(use);
 
     /// <inheritdoc cref="MemoryPolicy.ShareOf"/>
     public long ShareOf(MemoryUse use) => Policy.ShareOf(use);
@@ -78,7 +90,7 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     public long FreeBytesFor(MemoryUse use, bool isSmall)
     {
         var share = isSmall ? ShareOf(use) : Policy.LargeShareOf(use);
-        return Math.Min(share - BytesOf(use), FreeBytesForWork(isSmall));
+        return Math.Min(share - SharedBytesOf(use), FreeBytesForWork(isSmall));
     }
 
     /// <summary>The memory that is left for clients' work of any use. It may be negative.</summary>

@@ -72,6 +72,25 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The memory for renewals in progress, beyond which each stream gets only its equal part.</summary>
     public long RenewalBytes => Percent(3);
 
+    /// <summary>How far a store or a class may still grow when others have taken the memory.</summary>
+    public long SteadyBytes => Percent(1);
+
+    /// <summary>Returns the memory for all logs in a user's process.</summary>
+    /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
+    public long SharedLogBytes(long foreignBytes) => Beside(foreignBytes, ShareOf(MemoryUse.Log));
+
+    /// <summary>Returns the memory for the histories of all stores in a user's process.</summary>
+    /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
+    public long SharedHistoryBytes(long foreignBytes) => Beside(foreignBytes, Percent(10));
+
+    /// <summary>Returns the memory that the application leaves to all classes and stores in its process.</summary>
+    /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
+    /// <param name="classBytes">
+    /// The size of the class that asks. It loads each snapshot as a test, which takes about two thirds of that again.
+    /// </param>
+    public long SharedStateBytes(long foreignBytes, long classBytes) =>
+        Math.Min(StoreBytes, Percent(85) - foreignBytes - (classBytes / 3 * 2));
+
     /// <summary>Returns the most memory for a use.</summary>
     public long ShareOf(MemoryUse use) => Percent(use switch
     {
@@ -118,6 +137,12 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// and its log would leave nothing for the lists, backups and deletions that it needs.
     /// </summary>
     private long ExcessOf(long storeBytes) => Math.Clamp(storeBytes - Percent(50), 0, Percent(20));
+
+    /// <summary>
+    /// Shrinks a share as the application's own objects grow from 30 to 90 % of the heap, down to a fifteenth.
+    /// </summary>
+    private long Beside(long foreignBytes, long shareBytes) =>
+        (long)(shareBytes * Math.Clamp((double)(Percent(90) - foreignBytes) / Percent(60), 1.0 / 15, 1));
 
     private long Percent(int percent) => LimitBytes == 0 ? long.MaxValue : LimitBytes * percent / 100;
 }

@@ -259,7 +259,7 @@ public sealed partial class ShardHost : IDisposable
             }
 
             if (Map is { Nodes.Count: 1 })
-                Node.ProposeIncarnationIfAlone();
+                Node.Life?.ProposeIfAlone();
             await Task.Delay(_interval, Node.Time);
         }
     }

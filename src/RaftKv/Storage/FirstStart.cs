@@ -29,7 +29,8 @@ public sealed record FirstStart
 
     /// <summary>
     /// The node founds a cluster together with the other members. All of them must get the same configuration. It
-    /// becomes the log's first entry, of term 0, and gets a fingerprint if it has none.
+    /// becomes the log's first entry, of term 0, and gets a fingerprint if it has none. Pass it at the first start
+    /// only: a member that has lost its directory would vote again, and acknowledged writes could be lost.
     /// </summary>
     public static FirstStart Founds(Configuration configuration)
     {

@@ -23,6 +23,12 @@ internal readonly record struct IncarnationFile(ulong Founding, ulong Incarnatio
 
     private static readonly SmallFile _file = new(Name, [.. "RKVLIFE1"u8], new FormatVersions(1, 1), ContentBytes);
 
+    /// <summary>Whether the first group was deleted. A new one has no origin, so it proposes no other id.</summary>
+    public bool HasOutlivedFirstGroup => Founding != 0 && Origin == LogIndex.Zero;
+
+    /// <summary>The content for a node whose first group is deleted.</summary>
+    public static IncarnationFile WithoutFirstGroup(ulong founding, ulong id) => new(founding, id, LogIndex.Zero);
+
     /// <summary>Reads the file. All fields are 0 if it is absent or damaged.</summary>
     /// <exception cref="ForeignStorageException">The file has an unknown version.</exception>
     public static async Task<IncarnationFile> ReadAsync(IDisk disk)

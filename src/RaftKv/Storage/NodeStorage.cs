@@ -223,7 +223,7 @@ internal sealed class NodeStorage : IDisposable
         {
             return await operation();
         }
-        catch (IOException failure)
+        catch (IOException failure) when (!StateMachineFault.IsMarked(failure))
         {
             _failure ??= failure;
             throw;

@@ -6,6 +6,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
 using Xunit;
 using static RaftKv.Rigs.EtcdNode;

@@ -2,6 +2,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Parts.Etcd;

@@ -1,8 +1,8 @@
 using RaftKv.CoreRigs;
-using RaftKv.Etcd.Users;
 using RaftKv.Hosting.Nodes;
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Parts.Maintenance;

@@ -130,7 +130,20 @@ public sealed class StatusReportTests
         Assert.Null(_report.Problem());
         Answer("c:1", Server(3, Role.Follower) with { Hashes = [new(new(1000), 8), new(new(2000), 6)] });
         Assert.Equal(
-            "After entry 2000, node 3 has other data than node 1 and node 2. Replace node 3.", _report.Problem());
+            "After entry 2000, node 3 has other data than node 1 and node 2. Keep a copy of the directory of node 3, "
+            + "which may have writes that the others lack. Then replace node 3.",
+            _report.Problem());
+    }
+
+    [Fact]
+    public void The_report_does_not_trust_a_majority_whose_members_may_have_founded_again()
+    {
+        string[] warnings = [RaftKv.Server.GroupFounding.RepeatedWarning];
+        Answer("a:1", Server(1, Role.Follower) with { Hashes = [new(new(2000), 6)], Warnings = warnings });
+        Answer("b:1", Server(2, Role.Follower) with { Hashes = [new(new(2000), 5)] });
+        Answer("c:1", Server(3, Role.Leader) with { Hashes = [new(new(2000), 5)] });
+
+        Assert.Contains("Do not delete the data of node 1", _report.Problem(), StringComparison.Ordinal);
     }
 
     [Fact]

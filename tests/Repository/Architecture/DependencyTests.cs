@@ -88,11 +88,22 @@ public sealed class DependencyTests
     [InlineData("Storage")]
     [InlineData("Scheduling")]
     [InlineData("KeyValue")]
-    [InlineData("Server")]
     [InlineData("Rpc")]
     [InlineData("Client")]
     [InlineData("Diagnostics")]
     public void Only_Wire_sees_protobuf(string room) => AssertNoDependency(room, "Google.Protobuf");
+
+    /// <summary>The store keeps its users as a protobuf message.</summary>
+    [Fact]
+    public void Of_the_server_only_the_users_see_protobuf()
+    {
+        var users = Repository.Sources
+            .Where(file => file.StartsWith("src/RaftKv/Server/Users/", StringComparison.Ordinal))
+            .Select(file => $"RaftKv.Server.{Path.GetFileNameWithoutExtension(file)}");
+        var offenders = Check("Server", "Google.Protobuf").FailingTypeNames ?? [];
+
+        Assert.Empty(offenders.Select(name => name.Split('/', '+')[0]).Except(users));
+    }
 
     [Fact]
     public void The_library_depends_on_neither_its_hosts_nor_the_checker() =>

@@ -60,8 +60,8 @@ public sealed partial class ServerFolderTests
 
         Assert.Equal(
             [
-                "ClerkAccess", "EtcdServer", "EtcdServices", "EtcdUsers", "KvServerMeter", "ShardHost", "ShardReplica",
-                "Store", "StoreNode",
+                "EtcdServer", "EtcdServices", "EtcdUsers", "KvServerMeter", "ShardHost", "ShardReplica", "Store",
+                "StoreNode",
             ],
             takers.Order(StringComparer.Ordinal));
 

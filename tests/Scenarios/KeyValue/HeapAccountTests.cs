@@ -10,6 +10,7 @@ using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Scenarios.Etcd;
 using RaftKv.Scheduling;
+using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.MeteredMember;
@@ -78,7 +79,7 @@ public sealed class HeapAccountTests
         var decoded = Measure(account);
         Compare("users", decoded - before);
 
-        var rules = ClerkAccess.Apply(member.Server, member.Rig.Platform);
+        var rules = member.Server.GuardNode();
         foreach (var user in users.Users)
             rules.AccessOf(user.Name)!.MayRead(new KvScan());
         var permitted = Measure(account);

@@ -1,10 +1,10 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Rigs;
+using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;

@@ -3,6 +3,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Wire;
 using Xunit;

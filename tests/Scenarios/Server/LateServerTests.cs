@@ -1,9 +1,9 @@
 using Google.Protobuf;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;

@@ -17,6 +17,7 @@ public sealed class LeaderBalanceTests
 
     private readonly SimWorld _world = new(seed: 1);
     private readonly Replica<bool>?[,] _replicas = new Replica<bool>?[3, Groups];
+    private Func<int, int, int> _priorityOf = (_, _) => RaftOptions.HighestPriority;
 
     [Theory]
     [InlineData(true)]
@@ -36,6 +37,20 @@ public sealed class LeaderBalanceTests
             Assert.Equal([3, 3, 4], Leaders().Order());
         else
             Assert.Equal(0, Leaders()[2]);
+    }
+
+    [Fact]
+    public void A_node_gets_no_group_in_which_its_priority_is_lower()
+    {
+        const int PreferredGroups = 2;
+        _priorityOf = (node, group) => node == 3 && group < Groups - PreferredGroups ? 0 : RaftOptions.HighestPriority;
+        foreach (var member in _members.Members)
+            _world.AddNode(member.Address, platform => _ = StartAsync(member, platform, spreads: true)).Start();
+
+        _world.RunFor(TimeSpan.FromSeconds(60));
+
+        Assert.Null(_world.Failure);
+        Assert.Equal([4, 4, PreferredGroups], Leaders());
     }
 
     /// <summary>Seed 30111754: every hand-over cost the group an election.</summary>
@@ -63,9 +78,10 @@ public sealed class LeaderBalanceTests
             var node = new RaftNode(
                 new() { ClusterId = "groups", Id = member.Id, Address = member.Address, SpreadLeaders = isFirst },
                 platform);
+            var priority = member.Id.Value <= 2 ? RaftOptions.HighestPriority : 1;
             var options = new ReplicaOptions
             {
-                Raft = new() { Id = member.Id, ElectionPriority = isFirst ? RaftOptions.HighestPriority : 1 },
+                Raft = new() { Id = member.Id, ElectionPriority = priority },
                 FirstStart = FirstStart.Founds(members),
             };
             for (var group = 0; group < 2; group++)
@@ -89,9 +105,10 @@ public sealed class LeaderBalanceTests
             new() { ClusterId = "groups", Id = member.Id, Address = member.Address, SpreadLeaders = spreads },
             platform);
         var start = _replicas[member.Id.Value - 1, 0] is null ? FirstStart.Founds(_members) : FirstStart.Refused;
-        var options = new ReplicaOptions { Raft = new() { Id = member.Id }, FirstStart = start };
         for (var group = 0; group < Groups; group++)
         {
+            var raft = new RaftOptions { Id = member.Id, ElectionPriority = _priorityOf(member.Id.Value, group) };
+            var options = new ReplicaOptions { Raft = raft, FirstStart = start };
             _replicas[member.Id.Value - 1, group] = null;
             _replicas[member.Id.Value - 1, group] =
                 await node.StartGroupAsync(new GroupId(group), options, new Nothing());

@@ -60,6 +60,19 @@ public sealed class LocalMachineTests : IDisposable
         Assert.True(await machine.RunAsync(platform => Task.FromResult(platform.Loop.IsCurrent)));
     }
 
+    [Fact]
+    public async Task Calls_fail_when_the_machine_is_disposed()
+    {
+        var machine = new LocalMachine("machine", _directory.Path);
+        var waiting = machine.RunAsync(_ => new TaskCompletionSource<int>().Task);
+
+        machine.Dispose();
+
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => waiting.WaitAsync(TimeSpan.FromMinutes(1)));
+        var late = machine.RunAsync(_ => Task.FromResult(0));
+        await Assert.ThrowsAsync<ObjectDisposedException>(() => late.WaitAsync(TimeSpan.FromMinutes(1)));
+    }
+
     private static async Task<bool> FoundAsync(Member member, NodePlatform platform)
     {
         await RaftNode.FoundAsync("locks", member.Id, _members, new StorageOptions(), platform.Disk);

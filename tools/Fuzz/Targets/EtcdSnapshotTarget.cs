@@ -5,6 +5,7 @@ using RaftKv.Etcd.Snapshots;
 using RaftKv.Etcd.Users;
 using RaftKv.Fuzz.Mutation;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
 
 namespace RaftKv.Fuzz.Targets;

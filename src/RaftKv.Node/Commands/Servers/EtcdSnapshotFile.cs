@@ -9,6 +9,7 @@ using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Platform;
+using RaftKv.Server;
 
 namespace RaftKv.Node.Commands;
 

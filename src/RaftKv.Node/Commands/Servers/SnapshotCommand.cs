@@ -7,6 +7,7 @@ using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
 using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
+using RaftKv.Server;
 using RaftKv.Terminals;
 
 namespace RaftKv.Node.Commands;

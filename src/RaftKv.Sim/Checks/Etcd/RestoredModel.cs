@@ -1,8 +1,8 @@
 using System.Collections.Immutable;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Oracle;
 
 namespace RaftKv.Sim.Checks.Etcd;

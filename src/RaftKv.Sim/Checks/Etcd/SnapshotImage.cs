@@ -2,9 +2,9 @@ using System.Buffers;
 using System.Text;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Snapshots;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Server;
 
 namespace RaftKv.Sim.Checks.Etcd;
 

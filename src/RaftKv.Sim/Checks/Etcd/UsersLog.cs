@@ -1,5 +1,5 @@
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Oracle;
 
 namespace RaftKv.Sim.Checks.Etcd;

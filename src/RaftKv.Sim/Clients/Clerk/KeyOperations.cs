@@ -1,7 +1,7 @@
 using System.Text;
 using RaftKv.Client;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Checks;
 
 namespace RaftKv.Sim.Clients;

@@ -1,8 +1,8 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;

@@ -1,5 +1,4 @@
 using RaftKv.Client;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;

@@ -11,6 +11,9 @@ namespace RaftKv.Sim.Clients;
 internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
 {
     private const string Key = "life";
+    private const string Saved = "saved";
+
+    private bool _restoresAllGroups;
 
     /// <summary>Upgrades the programs one by one. Then all that have group 0 must agree on an incarnation.</summary>
     public void Upgrade()
@@ -33,6 +36,8 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
     {
         if (restores)
             SaveBackups();
+        // Otherwise the programs found their other groups again, beside a restored first one.
+        _restoresAllGroups = Swarm.Often(choose, "restores all groups");
         var absent = choose.One(cluster.Programs, "absent");
         Begin(cluster.Programs, "first", restores);
         Begin([.. cluster.Programs.Where(program => program != absent)], "second", restores);
@@ -82,6 +87,7 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
     {
         foreach (var group in cluster.Groups)
         {
+            cluster.Write(group, Saved, $"{group}");
             var disk = cluster.Client.Platform!.Disk;
             cluster.Ask(
                 cluster.Client, $"the backup of {group}",
@@ -106,11 +112,20 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
 
         cluster.Start(programs, inits: true);
         RequireWrites(programs, cluster.Groups, life);
+        foreach (var group in cluster.Groups.Where(each => restores && (_restoresAllGroups || each == GroupId.First)))
+        {
+            var saved = cluster.Read(programs[0], group, Saved);
+            Promise.Restore.Require(saved == $"{group}", $"{group} has the backup of '{saved}'");
+        }
     }
 
-    private Task RestoreAsync(EmbeddedProgram program, Platform.IDisk source) => ClusterBackup.RestoreAsync(
-        source, BackupOf(GroupId.First), SimCluster.ClusterId, program.Self.Id, cluster.Founders, new(),
-        program.OpenDirectory());
+    private Task RestoreAsync(EmbeddedProgram program, Platform.IDisk source) => _restoresAllGroups
+        ? ClusterBackup.RestoreGroupsAsync(
+            source, [.. cluster.Groups.Select(BackupOf)], SimCluster.ClusterId, program.Self.Id, cluster.Founders,
+            new(), program.OpenDirectory())
+        : ClusterBackup.RestoreAsync(
+            source, BackupOf(GroupId.First), SimCluster.ClusterId, program.Self.Id, cluster.Founders, new(),
+            program.OpenDirectory());
 
     private void RequireWrites(EmbeddedProgram[] programs, IEnumerable<GroupId> groups, string value)
     {

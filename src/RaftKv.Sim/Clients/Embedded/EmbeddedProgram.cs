@@ -2,6 +2,7 @@ using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Platform;
+using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
@@ -18,6 +19,8 @@ namespace RaftKv.Sim.Clients;
 /// </summary>
 internal sealed class EmbeddedProgram
 {
+    public const int SmallHeapBytes = 1 << 20;
+
     /// <summary>The service that proposes its request to a group.</summary>
     public static readonly ServiceId Service = new(ServiceId.FirstFree);
 
@@ -104,6 +107,8 @@ internal sealed class EmbeddedProgram
         platform = platform with { Disk = OpenDirectory() };
         if (_settings.Ending == EmbeddedEnding.Users)
             platform = platform with { Network = new NamedPeers(platform.Network, IsMember, host => host) };
+        if (_settings.Ending == EmbeddedEnding.SmallHeap)
+            platform = platform with { Memory = new MemoryBudget(SmallHeapBytes) };
         _node = await (_settings.Entry == EmbeddedEntry.Store ? StartStoreAsync(platform) : StartNodeAsync(platform));
         Inits = false;
     }

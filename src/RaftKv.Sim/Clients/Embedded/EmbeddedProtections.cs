@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Etcd.Users;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
@@ -32,6 +31,31 @@ internal sealed class EmbeddedProtections(EmbeddedCluster cluster, IDecisions ch
                 guest, "a write", async clerk => await clerk.PutAsync("key", "guest"), endpoint: program);
             Promise.Embedded.Require(!reads && !writes, $"{program.Host} leads, and serves a client without a user");
             cluster.Write(GroupId.First, "key", "root");
+        }
+    }
+
+    /// <summary>
+    /// Overwrites one key with as many bytes as the heap has, mostly in one group at a time. No write may be refused,
+    /// and the logs and the history must leave half of the heap.
+    /// </summary>
+    public void RequireBoundedMemory()
+    {
+        const int ValueBytes = 16 * 1024;
+        var value = new string('x', ValueBytes);
+        var group = cluster.Groups[0];
+        for (var written = 0; written < EmbeddedProgram.SmallHeapBytes; written += ValueBytes)
+        {
+            if (choose.Choose("other group", 8) == 0)
+                group = Swarm.Pick(choose, "group", [.. cluster.Groups]);
+            cluster.Write(group, "key", value);
+            foreach (var program in cluster.Programs)
+            {
+                var logs = cluster.Groups.Sum(each => program.Node!.Find(each)!.Raft.Log.PayloadBytes);
+                var retained = logs + (program.Store?.StateMachine.HistoryBytes ?? 0);
+                Promise.Embedded.Require(
+                    retained <= EmbeddedProgram.SmallHeapBytes / 2,
+                    $"{program.Host} retains {retained} bytes in a heap of {EmbeddedProgram.SmallHeapBytes}");
+            }
         }
     }
 

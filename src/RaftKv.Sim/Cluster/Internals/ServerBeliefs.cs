@@ -1,6 +1,5 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
-using RaftKv.Etcd.Users;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -80,7 +79,7 @@ internal sealed class ServerBeliefs
         if (_server.Replica.Raft.Snapshot != _snapshot)
             CheckNewSnapshot();
         _crashPoints?.Check();
-        if (_server.Group == GroupId.First && _server.Node.Access is ClerkAccess { Rules.Current: { } users })
+        if (_server.Group == GroupId.First && _server.Users is { Rules.Current: { } users })
             CheckUsers(applying, users);
     }
 

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
@@ -130,7 +129,7 @@ internal sealed class WaitMonitor(SimWorld world, SimCluster cluster)
         {
             var raft = server.Replica.Raft;
             var state = server.StateMachine.State;
-            var usersVersion = server.Node.Access is ClerkAccess access ? access.Rules.Version : 0;
+            var usersVersion = server.Users?.Rules.Version ?? 0;
             return new Facts(
                 raft.Term, raft.Leader, raft.ConfigurationIndex, server.Replica.State.IsRestoring,
                 server.Replica.Snapshots.GivenUp,

@@ -20,6 +20,8 @@ public enum KvStoreKind
 /// <summary>Options of the key-value state machine.</summary>
 public sealed record KvOptions
 {
+    private readonly long? _maxHistoryBytes;
+
     /// <summary>The data structure for keys. Default <see cref="KvStoreKind.HashMap"/>.</summary>
     public KvStoreKind Store { get; init; }
 
@@ -28,11 +30,18 @@ public sealed record KvOptions
 
     /// <summary>
     /// The most bytes of history: old values with their keys. When there are more, the leader forgets the oldest
-    /// quarter, so that revisions before it can no longer be read. Default 64 MiB. 0: as in etcd, the history counts
-    /// towards <see cref="KvLimits.MaxStoreBytes"/> instead. Beyond that quota the leader raises the alarm NOSPACE,
-    /// which only the etcd API can disarm.
+    /// quarter, so that revisions before it can no longer be read. Default: 64 MiB, but all stores of a process share
+    /// at most a tenth of its heap. 0: as in etcd, the history counts towards <see cref="KvLimits.MaxStoreBytes"/>
+    /// instead. Beyond that quota the leader raises the alarm NOSPACE, which only the etcd API can disarm.
     /// </summary>
-    public long MaxHistoryBytes { get; init; } = 64 * 1024 * 1024;
+    public long MaxHistoryBytes
+    {
+        get => _maxHistoryBytes ?? (64 * 1024 * 1024);
+        init => _maxHistoryBytes = value;
+    }
+
+    /// <summary>Whether the program has set <see cref="MaxHistoryBytes"/>.</summary>
+    internal bool HasMaxHistoryBytes => _maxHistoryBytes is not null;
 
     /// <summary>The leader forgets history that is older than this. Default zero: age does not matter.</summary>
     public TimeSpan KeepHistoryFor { get; init; }

@@ -26,7 +26,7 @@ internal sealed class LateFounder(RaftNode node, Replica<KvResult> replica, KvSe
     public static bool IsNewFounder(Member? member) =>
         member is { Role: MemberRole.Voter } && MemberProfile.Of(member) is { HasRun: false };
 
-    /// <inheritdoc cref="RaftNode.MayEnterLate"/>
+    /// <inheritdoc cref="NodeIncarnation.MayEnterLate"/>
     public bool MayHear(NodeId sender, string address, ulong incarnation)
     {
         if (!IsNewFounder(Raft.Configuration.Find(Raft.Id)))

@@ -18,6 +18,7 @@ internal sealed class ClassServer : IDisposable
     private readonly KvStateMachine _machine;
     private readonly TimeProvider _time;
     private readonly IHostedClass _class;
+    private readonly ClassRoom _room;
     private readonly ClassQueries _queries;
     private readonly ObsoleteEntries _obsolete;
     private readonly SkippedVersionGuard _skipped;
@@ -25,8 +26,9 @@ internal sealed class ClassServer : IDisposable
     public ClassServer(
         KvOptions options, Replica<KvResult> replica, KvStateMachine machine, NodePlatform platform, ReadGate reads,
         Referral referral, LiveSettings settings, MemoryGuard memory, MemberChannels channels, KvProposer proposer,
-        LeaderMaintenance maintenance)
+        LeaderMaintenance maintenance, ClassRoom room)
     {
+        _room = room;
         _replica = replica;
         _machine = machine;
         _time = platform.Time;
@@ -34,7 +36,7 @@ internal sealed class ClassServer : IDisposable
         var serving = options.ClassServing;
         var log = platform.Logging.CreateLogger("RaftKv.Class");
         var members = new ClassMembers(replica.Raft, channels, replica.Background, _time, Report);
-        var surveys = new SurveyPlan(machine, memory, _time, serving.CompareEvery);
+        var surveys = new SurveyPlan(machine, room, _time, serving.CompareEvery);
         _queries = new ClassQueries(replica, machine, reads, referral, settings, _time, serving.Pause);
         _obsolete = new ObsoleteEntries(replica, serving.AcceptsReplay);
         _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
@@ -134,7 +136,8 @@ internal sealed class ClassServer : IDisposable
         var waiting = _class.Newest.Number > State.Version.Number
             ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
             : null;
-        string?[] warnings = [Health.MemoryWarning(), Health.ShadowWarning, Leader.Obstacle ?? waiting, Clocks.Warning];
+        string?[] warnings =
+            [Health.MemoryWarning(), _room.Warning, Health.ShadowWarning, Leader.Obstacle ?? waiting, Clocks.Warning];
         return status with
         {
             ClassName = State.Name,

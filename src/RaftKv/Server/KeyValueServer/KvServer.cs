@@ -4,6 +4,7 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
+using RaftKv.Server;
 using RaftKv.Wire;
 
 namespace RaftKv.Server;
@@ -44,7 +45,7 @@ public sealed class KvServer : IDisposable
         // Upgrades
         Versions = new MemberVersions(replica, node.Options, node.Links);
         var upgrades = new UpgradeGates(
-            options, replica, machine, Versions, channels, time, Settings, () => node.Access is not null);
+            options, replica, machine, Versions, channels, time, Settings, () => Access is not null);
 
         // Memory
         var voters = new VoterMemory(raft, node.Memory, node.Links, node.Options);
@@ -68,7 +69,7 @@ public sealed class KvServer : IDisposable
         var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, refusals);
         var window = new LinkWindow(raft);
         var room = new LogRoom(replica, window);
-        Queue = new WriteQueue(node, replica, window, room);
+        Queue = new WriteQueue(node, replica, window, room, () => Access);
         _proposer = new KvProposer(
             replica, machine, lag, stamper, room, admission, warnings, Settings, refusals, referral, upgrades);
         _requests = new RequestsInProgress(_proposer.ProposeAsync);
@@ -84,7 +85,7 @@ public sealed class KvServer : IDisposable
         {
             Class = new ClassServer(
                 options, replica, machine, node.Platform, Reads, referral, Settings, Memory, channels, _proposer,
-                _maintenance);
+                _maintenance, new ClassRoom(raft, machine, Memory, node.Memory, node.Heap, node.Platform));
         }
 
         Removal = group == GroupId.First ? new RemovalCheck(replica, channels, time) : null;
@@ -92,10 +93,10 @@ public sealed class KvServer : IDisposable
         _cleaner = new HistoryCleaner(replica, machine, Disk);
 
         // The ways in: for clients, and for the replica
-        var check = new CommandCheck(machine, upgrades, Settings, () => node.Access);
+        var check = new CommandCheck(machine, upgrades, Settings, () => HasEtcdApi ? Users : Access);
         _router = new CommandRouter(
             replica, machine, _reader, watcher, Class, check, upgrades, _maintenance, _requests, Queue, referral);
-        _service = new KvService(node, machine, _router, Reads, Settings, Operations);
+        _service = new KvService(node, machine, _router, Reads, Settings, Operations, () => Access);
         _owner = new StoreOwner(options, machine, node.Memory, Memory, warnings, Settings, _maintenance, Class);
         machine.Upgraded += replica.Notices.Upgraded;
     }
@@ -150,6 +151,12 @@ public sealed class KvServer : IDisposable
 
     /// <summary>Serves the hosted class, if its code declares a version.</summary>
     internal ClassServer? Class { get; }
+
+    /// <summary>The stored users; <see langword="null"/> for a shard or a class, which have none.</summary>
+    internal ClerkAccess? Users { get; private set; }
+
+    /// <inheritdoc cref="NodeAccess.Of"/>
+    internal IClientAccess? Access => Node.Clients.Of(Group);
 
     /// <summary>Limits the work in each turn of the node's loop.</summary>
     internal TurnBudget Turns => StateMachine.Turns;
@@ -221,7 +228,7 @@ public sealed class KvServer : IDisposable
             throw;
         }
 
-        server!.Start();
+        server!.Start(options);
         return server;
 
         IReplicaOwner Build(Replica<KvResult> built)
@@ -229,6 +236,13 @@ public sealed class KvServer : IDisposable
             server = new KvServer(node, group, options, built, machine);
             return server._owner;
         }
+    }
+
+    /// <summary>Lets this store's users guard the node's other groups, too.</summary>
+    internal UserRules GuardNode()
+    {
+        Node.Clients.GuardWith(Group);
+        return (Users ?? ApplyUsers()).Rules;
     }
 
     /// <summary>Lets clients reach this store under the number of another group, too.</summary>
@@ -333,9 +347,13 @@ public sealed class KvServer : IDisposable
     internal ValueTask<KvReply> ProposeAsync(KvCommand command) => _proposer.ProposeAsync(command);
 
     /// <summary>Begins the background work, and then serves clients.</summary>
-    private void Start()
+    private void Start(KvOptions options)
     {
-        Node.Heap.Start(ElectionTimeout);
+        // An embedded store is a guest: it forces no collection, and the application's objects refuse no write.
+        if (Node.Memory.Budget is null || options.Class is not null)
+            Node.Heap.Start(ElectionTimeout);
+        if (options.Class is null && !Node.Options.NodesReturn)
+            ApplyUsers();
         Evictor?.Start();
         _maintenance.ScheduleCheck();
         Class?.Start(Node.Health);
@@ -344,6 +362,20 @@ public sealed class KvServer : IDisposable
         if (Group == GroupId.First)
             Node.Health.Alarms = () => StateMachine.Alarms.Raised;
         ServeAs(Group);
+    }
+
+    private ClerkAccess ApplyUsers()
+    {
+        var rules = new UserRules(Replica, StateMachine, ExecuteAsync, Memory.Users, Node.Platform);
+        Users = new ClerkAccess(StateMachine, Replica.State, rules);
+        Node.Clients.Add(Group, Users);
+        Replica.Ended += () =>
+        {
+            // Users that are in force stay so. Otherwise the end of this store would open the node's other groups.
+            if (rules.Current is not { Enabled: true })
+                Node.Clients.Remove(Group);
+        };
+        return Users;
     }
 
     /// <summary>Leads back from the writes to the class, whose leader both proposes and stamps commands.</summary>

@@ -35,9 +35,6 @@ public sealed record KvServerOptions
     /// <summary>See <see cref="RaftNodeOptions.Versions"/>.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
-    /// <summary>See <see cref="RaftNodeOptions.KeepsIncarnation"/>.</summary>
-    internal bool KeepsIncarnation { get; init; }
-
     /// <summary>See <see cref="RaftNodeOptions.Permissions"/>.</summary>
     internal ClassPermissions? Permissions { get; init; }
 
@@ -54,7 +51,6 @@ public sealed record KvServerOptions
         Versions = Versions,
         Permissions = Permissions,
         Memory = KeyValue.Memory,
-        KeepsIncarnation = KeepsIncarnation && Versions.Newest >= ProtocolVersions.WithIncarnations,
     };
 
     /// <summary>Checks the settings.</summary>

@@ -7,7 +7,7 @@ namespace RaftKv.Server;
 /// <summary>Serves a store at the node's port: decodes a request, checks the permissions, and answers.</summary>
 internal sealed class KvService(
     RaftNode node, KvStateMachine machine, CommandRouter router, ReadGate reads, LiveSettings settings,
-    OperationCounts operations) : IRpcService
+    OperationCounts operations, Func<IClientAccess?> rules) : IRpcService
 {
     private readonly InternalKeyFilter _filter = new(machine);
     private readonly LargeReply _largeReply = new(reads, machine.Turns, node.Options.Rpc.MaxBodyBytes);
@@ -79,13 +79,13 @@ internal sealed class KvService(
             || !InternalKeys.AreReachedBy(request))
             return;
         var isDenied = answer.Status == KvStatus.Rejected;
-        var endsTokens = !isDenied && node.Access?.EndsTokens(request) == true;
+        var endsTokens = !isDenied && rules()?.EndsTokens(request) == true;
         var call = endsTokens ? "Ending all tokens" : $"{request.Operation} of an internal key";
         node.Audit.Add(caller.Client, call, answer, isDenied);
     }
 
     /// <summary>The rules for a caller; <see langword="null"/> if it may do everything.</summary>
-    private IClientAccess? AccessOf(RpcReply caller) => caller.IsToMember ? null : node.Access;
+    private IClientAccess? AccessOf(RpcReply caller) => caller.IsToMember ? null : rules();
 
     /// <summary>
     /// Whether a caller may use the limits of the etcd API. Without TLS, every client passes for a member, so a node

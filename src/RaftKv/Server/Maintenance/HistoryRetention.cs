@@ -33,6 +33,9 @@ internal sealed class HistoryRetention(
         }
     }
 
+    /// <inheritdoc cref="MemoryGuard.IsCompactionUrgent"/>
+    public bool IsUrgent => memory.IsCompactionUrgent;
+
     /// <summary>The time until <see cref="Check"/> has something to do.</summary>
     public TimeSpan UntilNextCheck
     {

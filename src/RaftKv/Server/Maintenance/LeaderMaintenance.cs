@@ -63,7 +63,7 @@ internal sealed class LeaderMaintenance : IDisposable
         _proposing = new BackgroundJob(replica.Background);
         _timer = time.CreateIdleTimer(OnTimer);
         _interval = replica.Raft.Options.ElectionTimeout / 3;
-        machine.Applied += (_, _, _) => ScheduleCheck();
+        machine.Applied += (_, _, _) => OnApplied();
         machine.Restored += ScheduleCheck;
         replica.Notices.Changed += ScheduleCheck;
         watches.DeadlineAdded += ScheduleCheck;
@@ -93,6 +93,13 @@ internal sealed class LeaderMaintenance : IDisposable
 
     /// <inheritdoc/>
     public void Dispose() => _timer.Dispose();
+
+    private void OnApplied()
+    {
+        ScheduleCheck();
+        if (_replica.Raft.Role == Role.Leader && !_proposing.IsRunning && _retention.IsUrgent)
+            _timer.FireIn(TimeSpan.Zero);
+    }
 
     private void OnTimer()
     {

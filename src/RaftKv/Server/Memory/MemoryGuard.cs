@@ -19,6 +19,7 @@ internal sealed class MemoryGuard(
     LiveSettings settings)
 {
     private readonly MemoryAccount _account = node.Memory;
+    private readonly EmbeddedShare? _embedded = EmbeddedShare.Of(options, machine, node.Memory);
     private readonly int _movableFrom = options.ValueMemory?.SmallestBytes ?? int.MaxValue;
 
     /// <summary>The memory of the decoded users. It ends with the server.</summary>
@@ -39,7 +40,10 @@ internal sealed class MemoryGuard(
     /// <summary>Whether the leader must compact the history, because its index has filled its part.</summary>
     public bool IsHistoryTooLarge =>
         !machine.HistoryCounts && Policy is { LimitBytes: > 0 } policy
-        && State.CompactableBytes > policy.HistoryIndexBytes / Groups;
+        && (_embedded?.IsHistoryTooLarge(policy) ?? State.CompactableBytes > policy.HistoryIndexBytes / Groups);
+
+    /// <summary>Whether that cannot wait for the next check, because the values of the history are in memory.</summary>
+    public bool IsCompactionUrgent => _embedded is not null && IsHistoryTooLarge;
 
     /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
     public long FreeBytes => FreeBytesIn(Policy, HasLargeShare);
@@ -99,8 +103,9 @@ internal sealed class MemoryGuard(
         && AllKeysRules.HasPart(request, TakesMemory)
         && (hasWritesInProgress || AllKeysRules.HasPart(request, MayRemoveLongValue));
 
-    private static long ShareOf(MemoryPolicy policy, bool isLarge) =>
-        isLarge ? policy.StoreBytes : policy.SmallStoreBytes;
+    private long ShareOf(MemoryPolicy policy, bool isLarge) => _embedded is null
+        ? isLarge ? policy.StoreBytes : policy.SmallStoreBytes
+        : _embedded.BytesOn(policy);
 
     /// <summary>The memory that the store would leave to a node with this policy.</summary>
     private long FreeBytesIn(MemoryPolicy policy, bool isLarge)

@@ -21,7 +21,7 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         else if (node.Options.Permissions?.RefusalOf(asked, reply) is { } refusal)
             Deny(asked, refusal, reply);
         else if (node.Find(request.Route.Group) is { } replica)
-            Answer(replica, asked, reply);
+            Answer(request.Route.Group, replica, asked, reply);
         else
             reply.Send(asked is StatusRequest ? Starting() : new KvReply(KvStatus.NotLeader));
     }
@@ -33,11 +33,11 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
-    private async void Answer(IReplica replica, AdministrationRequest request, RpcReply reply)
+    private async void Answer(GroupId group, IReplica replica, AdministrationRequest request, RpcReply reply)
     {
         var client = reply.Client;
         var isRestricted = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest;
-        var refusal = isRestricted ? reply.RefusalOfName ?? RefusalOf(reply) : null;
+        var refusal = isRestricted ? reply.RefusalOfName ?? RefusalOf(group, reply) : null;
         var isBackup = request is SnapshotRequest { IsBackup: true };
         if (refusal is null && isBackup && replica.Owner.Difference is { } difference)
         {
@@ -96,9 +96,9 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
     private static bool CanNeverServe(IReplica replica, SnapshotRequest request) => replica.Raft.IsWithdrawn
         && (request.IsFirst || request.Snapshot.Index > replica.Applied || replica.State.IsRestoring);
 
-    private KvReply? RefusalOf(RpcReply caller)
+    private KvReply? RefusalOf(GroupId group, RpcReply caller)
     {
-        if (node.Access is not { } access || caller.IsToMember)
+        if (node.Clients.Of(group) is not { } access || caller.IsToMember)
             return null;
         return access.Refusal(access.PermitsAdministration(caller.ClientName), caller.ClientName, administers: true);
     }
@@ -193,6 +193,17 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
     private static IEnumerable<string> StallsOf(RaftNode node) =>
         node.Groups.Select(group => node.Find(group)!.DescribeStall(group)).OfType<string>();
 
+    /// <summary>Names a few of the groups that a fault has stopped. An error of the disk stops all.</summary>
+    private static IEnumerable<string> DeadGroupsOf(RaftNode node)
+    {
+        const int MostNamed = 3;
+        GroupId[] dead = [.. node.Groups.Where(group => node.Find(group)!.Fault is not null)];
+        foreach (var group in dead.Take(MostNamed))
+            yield return $"{group}: {node.Find(group)!.Fault}";
+        if (dead.Length > MostNamed)
+            yield return $"{dead.Length - MostNamed} further groups have stopped; see the log";
+    }
+
     private KvReply Starting()
     {
         var (read, all) = node.StartProgress;
@@ -203,6 +214,7 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
                 IsStarting = true,
                 StartBytesRead = read,
                 StartBytes = all,
+                Faults = [.. DeadGroupsOf(node)],
                 Release = Release.Version,
             },
         };
@@ -225,12 +237,13 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         {
             Connections = node.Rpc.Accepted.Counts,
             DiskDelay = replica.DiskDelay,
-            Faults = [.. node.Health.Faults, .. StallsOf(node)],
+            Faults = [.. node.Health.Faults, .. DeadGroupsOf(node), .. StallsOf(node)],
             Warnings = node.Health.Warnings,
             Hashes = replica.StateHashes,
             HasLostFiles = raft.IsWithdrawn,
             Incarnation = node.Incarnation,
             Groups = node.GroupCount > 1 ? (node.GroupCount, node.LedGroupCount) : default,
+            ElectionPriority = raft.Options.ElectionPriority,
             Refused = node.RefusedServers.Latest,
             Followers =
             [

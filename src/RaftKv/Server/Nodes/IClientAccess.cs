@@ -13,6 +13,9 @@ public interface IClientAccess
     /// <summary>Changes whenever the permissions do.</summary>
     internal int Version => 0;
 
+    /// <summary>False while it is certain that every client may do everything.</summary>
+    internal bool MayDeny => true;
+
     /// <summary>
     /// Whether a client may make a request; <see langword="null"/> if this server does not know it yet.
     /// </summary>

@@ -4,7 +4,8 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// Spreads the leaders of many groups over their nodes. While this node leads at least two groups more than another
-/// node, it hands them over, one at a time. It looks again after ten election timeouts.
+/// node, it hands them over, one at a time. It looks again after ten election timeouts. No group goes to a replica
+/// with a lower election priority.
 /// </summary>
 /// <remarks>
 /// A successor may reach the leader but no majority. Then each hand-over costs the group an election, and the
@@ -23,6 +24,9 @@ internal sealed class LeaderBalance : IDisposable
     private readonly Func<NodeId, NodeId> _nodeOf;
     private readonly Func<GroupId, MemberChannels> _channelsOf;
     private readonly ITimer _timer;
+
+    // The successors whose priority was too low when they were asked last.
+    private readonly HashSet<(GroupId Group, NodeId Successor)> _unwanted = [];
     private HandOver? _last;
     private int _tries;
     private bool _isDisposed;
@@ -72,22 +76,42 @@ internal sealed class LeaderBalance : IDisposable
     /// <returns><see langword="null"/> if the leaders are spread evenly.</returns>
     private async Task<HandOver?> ChooseAsync()
     {
-        var questions = Candidates().Select(each => (each.Node, Answer: AskAsync(each))).ToArray();
-        var counts = new Dictionary<NodeId, (int All, int Led)>();
-        foreach (var (node, answer) in questions)
+        _unwanted.RemoveWhere(each => _groups.GetValueOrDefault(each.Group)?.Raft.Role != Role.Leader);
+        var questions = Candidates().Select(each => (Candidate: each, Answer: AskAsync(each))).ToArray();
+        var counts = new Dictionary<HandOver, (int All, int Led)>();
+        foreach (var (candidate, answer) in questions)
         {
-            if (await answer is { IsStarting: false } status && status.Groups.Led <= MostOfSuccessor)
-                counts[node] = status.Groups;
+            if (await answer is { IsStarting: false } status && HasPriority(candidate, status)
+                && status.Groups.Led <= MostOfSuccessor)
+                counts[candidate] = status.Groups;
         }
 
         // The groups have gone on meanwhile.
-        var best = Candidates().Where(each => counts.ContainsKey(each.Node))
-            .MinBy(each => Math.Max(counts[each.Node].Led, SharedGroupsLedBy(each.Node)));
-        return best is null ? null : best with { IsCountKnown = counts[best.Node].All > 0 };
+        var best = Possible().Where(each => counts.ContainsKey(each) && MayLeadTooFew(each.Node))
+            .MinBy(each => Math.Max(counts[each].Led, SharedGroupsLedBy(each.Node)));
+        return best is null ? null : best with { IsCountKnown = counts[best].All > 0 };
+    }
+
+    private bool HasPriority(HandOver candidate, ServerStatus successor)
+    {
+        var hasPriority = successor.ElectionPriority >= candidate.Replica.Raft.Options.ElectionPriority;
+        if (hasPriority)
+            _unwanted.Remove((candidate.Group, candidate.Successor));
+        else
+            _unwanted.Add((candidate.Group, candidate.Successor));
+        return hasPriority;
     }
 
     /// <summary>One possible hand-over for each node that may lead too few groups.</summary>
-    private IEnumerable<HandOver> Candidates()
+    /// <remarks>A node may have another priority in each group, so the next round asks about the next group.</remarks>
+    private IEnumerable<HandOver> Candidates() => Possible()
+        .OrderBy(each => _unwanted.Contains((each.Group, each.Successor)))
+        .DistinctBy(each => each.Node)
+        .Where(each => MayLeadTooFew(each.Node));
+
+    private bool MayLeadTooFew(NodeId node) => SharedGroupsLedBy(node) <= MostOfSuccessor;
+
+    private IEnumerable<HandOver> Possible()
     {
         var possible =
             from entry in _groups.OrderBy(entry => entry.Key)
@@ -96,7 +120,7 @@ internal sealed class LeaderBalance : IDisposable
             from follower in raft.Followers
             where CanTakeOverAtOnce(follower, raft)
             select new HandOver(entry.Key, entry.Value, follower.Id, _nodeOf(follower.Id));
-        return possible.DistinctBy(each => each.Node).Where(each => SharedGroupsLedBy(each.Node) <= MostOfSuccessor);
+        return possible;
     }
 
     /// <summary>A successor that is slow to take over would stop the group for as long.</summary>

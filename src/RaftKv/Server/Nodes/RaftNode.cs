@@ -18,8 +18,8 @@ namespace RaftKv.Server;
 /// </remarks>
 public sealed class RaftNode : IDisposable
 {
-    // PeerLinks sends the messages of all groups, and ConsensusService brings them to Receive. There NodeIdentity,
-    // ClusterIncarnation and PeerAdmission keep strangers out. AdministrationService answers the operator.
+    // PeerLinks sends the messages of all groups, and ConsensusService brings them to the MessageGate, which keeps
+    // strangers out. AdministrationService answers the operator.
     private readonly RaftNodeOptions _options;
     private readonly NodePlatform _platform;
     private readonly OutageWarnings _outages;
@@ -28,9 +28,10 @@ public sealed class RaftNode : IDisposable
     private readonly TurnMemory _turnMemory = new();
     private readonly NodeIdentity _identity;
     private readonly PeerAdmission _peers;
+    private readonly NodeBudget _budget;
+    private readonly GroupFounding _founding;
     private Task<NodeStorage>? _storage;
     private LeaderBalance? _balance;
-    private ClusterIncarnation? _incarnation;
     private bool _disposed;
 
     /// <summary>Starts to listen at the node's address.</summary>
@@ -39,11 +40,15 @@ public sealed class RaftNode : IDisposable
     public RaftNode(RaftNodeOptions options, NodePlatform platform)
     {
         options.Validate();
+        _budget = new NodeBudget(options, platform, _groups.Values);
+        options = options with { Rpc = _budget.Fit(options.Rpc) };
         (_options, _platform) = (options, platform);
         Files = new NodeDirectory(options, platform, () => Groups.Select(Find).OfType<IReplica>());
         _identity = new NodeIdentity(_groups.Values);
         _peers = new PeerAdmission(options, _groups.Values);
-        Memory = options.Memory ?? new MemoryAccount();
+        _founding = new GroupFounding(options, platform, _identity, _groups.Values);
+        Lives = new NodeIncarnation(options, _identity, platform with { Disk = Disk });
+        Clients = new NodeAccess(options.Permissions);
         var roles = new PeerRoles(_groups, options.NodeOf);
         var self = new RpcIdentity(options.ClusterId, options.Id, options.Address)
         {
@@ -75,14 +80,17 @@ public sealed class RaftNode : IDisposable
         };
         Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);
+        Health.AddWarning(() => _founding.Warning);
         _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
         Register(ServiceId.Arrivals, busy);
-        var consensus = new ConsensusService(options.Id, Receive, options.NodeOf) { Links = Links, BusyLinks = busy };
-        Register(ServiceId.Consensus, consensus);
+        var gate = new MessageGate(_groups, _identity, Lives, _peers, Links);
+        Register(
+            ServiceId.Consensus,
+            new ConsensusService(options.Id, gate.Receive, options.NodeOf) { Links = Links, BusyLinks = busy });
         Register(ServiceId.Administration, new AdministrationService(this, self));
     }
 
@@ -91,27 +99,26 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>
     /// The fingerprint of the cluster, see <see cref="Configuration.Founding"/>; 0 until a group of this node knows it.
-    /// All groups of a cluster have the same.
+    /// All nodes of a cluster have the same. A node takes it from the first group that it has founded or joined.
     /// </summary>
     public ulong Founding => _identity.Stored;
 
     /// <summary>See <see cref="ClusterIncarnation.Id"/>.</summary>
-    internal ulong Incarnation => _incarnation?.Id ?? 0;
+    internal ulong Incarnation => Lives.Id;
 
     /// <inheritdoc cref="ClusterIncarnation.IsDecidedDurably"/>
-    internal bool HasEnteredCluster => _incarnation?.IsDecidedDurably ?? true;
+    internal bool HasEnteredCluster => Life?.IsDecidedDurably ?? true;
 
-    /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
-    internal Func<NodeId, string, ulong, bool> MayEnterLate { get; set; } = static (_, _, _) => true;
+    internal NodeIncarnation Lives { get; }
 
     internal NodeIdentity Identity => _identity;
 
-    /// <summary>Keeps the <see cref="Incarnation"/>; <see langword="null"/> if this node keeps none.</summary>
-    internal ClusterIncarnation? Life => _incarnation;
+    /// <inheritdoc cref="NodeIncarnation.OfFirstGroup"/>
+    internal ClusterIncarnation? Life => Lives.OfFirstGroup;
 
     internal RaftNodeOptions Options => _options;
 
-    internal MemoryAccount Memory { get; }
+    internal MemoryAccount Memory => _budget.Account;
 
     internal int GroupCount => _groups.Count;
 
@@ -128,8 +135,10 @@ public sealed class RaftNode : IDisposable
 
     internal NodeLoop Loop => _platform.Loop;
 
-    /// <summary>The permissions of clients; <see langword="null"/>: they may do everything.</summary>
-    public IClientAccess? Access { get => _options.Permissions ?? field; set; }
+    /// <summary>The permissions of clients; <see langword="null"/>: the users that a store has apply.</summary>
+    public IClientAccess? Access { get => Clients.Chosen; set => Clients.Own = value; }
+
+    internal NodeAccess Clients { get; }
 
     internal bool HasEtcdApi { get; set; }
 
@@ -189,13 +198,13 @@ public sealed class RaftNode : IDisposable
     /// <see cref="Client.ServiceClient"/>.
     /// </summary>
     /// <param name="service">Its number, at least <see cref="ServiceId.FirstFree"/>.</param>
-    /// <param name="answer">Answers the requests.</param>
+    /// <param name="answer">Answers the requests. If it throws, only that call fails.</param>
     /// <exception cref="ArgumentException">The number is reserved.</exception>
     public void Serve(ServiceId service, AnswerRequest answer)
     {
         if (service.Value < ServiceId.FirstFree)
             throw new ArgumentException($"Service {service.Value} is reserved; use {ServiceId.FirstFree} or more.");
-        Register(service, new BytesService(answer));
+        Register(service, new BytesService(answer, _platform));
     }
 
     /// <summary>Recovers a group from the disk and starts to participate in it.</summary>
@@ -203,7 +212,7 @@ public sealed class RaftNode : IDisposable
     /// <param name="options">Settings of the replica.</param>
     /// <param name="machine">The group's state machine in its initial state.</param>
     /// <param name="observer">Observes the replica; may be <see langword="null"/>.</param>
-    /// <exception cref="ArgumentException">A setting is out of range.</exception>
+    /// <exception cref="ArgumentException">A setting is out of range, or founders would split the cluster.</exception>
     /// <exception cref="InvalidOperationException">The group is running.</exception>
     /// <exception cref="IOException">
     /// The disk cannot be read, is damaged, belongs to another node or cluster, or has unexpectedly no data of the
@@ -226,22 +235,27 @@ public sealed class RaftNode : IDisposable
         Health.AllowFor(options.Raft.ElectionTimeout);
         var storage = await OpenStorageAsync(options.FirstStart);
         var stored = _options.StoredAs(group, options.Raft.Id);
-        var keepsIncarnation = _options.KeepsIncarnation && group == GroupId.First;
-        var incarnation = keepsIncarnation ? await IncarnationFile.ReadAsync(Disk) : default;
+        var isFirst = group == GroupId.First;
+        if (isFirst)
+            await Lives.TakeBackAsync();
         await _identity.BeforeStartAsync(storage, stored);
+        var founds = options.FirstStart.Configuration is not null;
+        var hasRun = storage.HasEntries(stored);
+        if (founds && !hasRun)
+            await _founding.RequireOneClusterAsync(storage, group, options);
+        options = _budget.Fit(options, hasOwner: createOwner is not null);
         var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
-        var name = group == GroupId.First ? $"{_options.Id}" : $"{_options.Id} in {group}";
+        var name = isFirst ? $"{_options.Id}" : $"{_options.Id} in {group}";
         var peers = new ReplicaPeers(
-            (in Message message) =>
-                Links.Send(group, message, replica!.Raft.Configuration, _incarnation?.Stamp ?? default))
+            (in Message message) => Links.Send(group, message, replica!.Raft.Configuration, Lives.Stamp))
         {
             MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
             NodesReturn = _options.NodesReturn,
             ReplicasOfNode = _groups.Values,
             WhyUnreachable = Links.WhyUnreachable,
             TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
-            MayApply = entry => !keepsIncarnation || _incarnation?.MayApply(entry) != false,
+            MayApply = entry => !isFirst || Life?.MayApply(entry) != false,
         };
         replica = await ReplicaStart.RunAsync(
             name, options, recovered, _platform, machine, _turnMemory, peers, observer, createOwner);
@@ -255,13 +269,10 @@ public sealed class RaftNode : IDisposable
         _identity.Started(replica);
         Files.Guard(replica);
         replica.Notices.Changed += () => _outages.Update(group, replica);
-        if (keepsIncarnation)
-        {
-            _incarnation = new ClusterIncarnation(
-                incarnation, _identity, replica.Raft, replica, _platform with { Disk = Disk }, _options.NodesReturn);
-            replica.SnapshotInstalled += _incarnation.AdoptIdOfSnapshot;
-        }
-
+        if (isFirst)
+            Lives.Attach(replica);
+        if (founds && hasRun)
+            _founding.NoteRepeated(replica);
         if (!replica.Raft.IsBlank)
             ((IReplica)replica).Gone(NodeId.None);
         Links.DialVotersIfLearner(replica.Raft);
@@ -295,7 +306,12 @@ public sealed class RaftNode : IDisposable
         ObjectDisposedException.ThrowIf(_disposed, this);
         var stored = Find(group) is { } replica ? _options.StoredAs(group, replica.Raft.Id) : group;
         await StopGroupAsync(group);
-        await (await OpenStorageAsync(FirstStart.Refused)).DeleteGroupAsync(stored);
+        var storage = await OpenStorageAsync(FirstStart.Refused);
+        if (group == GroupId.First)
+            await Lives.OutliveFirstGroupAsync();
+        await storage.DeleteGroupAsync(stored);
+        if (_groups.Count == 0 && storage.Unopened.Count == 0)
+            await Lives.ForgetAsync();
     }
 
     /// <summary>The replicas whose data is on the disk, and which are not running.</summary>
@@ -320,13 +336,11 @@ public sealed class RaftNode : IDisposable
         Heap.Dispose();
         _outages.Dispose();
         Files.Dispose();
+        _budget.Dispose();
     }
 
     /// <summary>The replica of a group; <see langword="null"/> if it is not running.</summary>
     internal IReplica? Find(GroupId group) => _groups.GetValueOrDefault(group);
-
-    /// <inheritdoc cref="ClusterIncarnation.ProposeIfAlone"/>
-    internal void ProposeIncarnationIfAlone() => _incarnation?.ProposeIfAlone();
 
     /// <summary>Registers a service for all groups.</summary>
     internal void Register(ServiceId service, IRpcService handler) =>
@@ -363,36 +377,8 @@ public sealed class RaftNode : IDisposable
         async Task<NodeStorage> OpenAsync()
         {
             var storage = await Files.OpenAsync(firstStart);
-            _identity.Opened(storage);
+            await _identity.OpenedAsync(storage, await Lives.ReadAsync());
             return storage;
         }
-    }
-
-    private string? Receive(GroupId group, in Message message, Hello sender, IncarnationStamp stamp)
-    {
-        if (!_identity.Admit(sender, stamp))
-            return null;
-        if (_incarnation?.HasBegunWithoutNode(stamp) == true
-            && !MayEnterLate(sender.From, sender.Address, stamp.Incarnation))
-        {
-            Find(group)?.Raft.NoteRefused(message, "the sender's cluster may know this member with other data");
-            return null;
-        }
-
-        var verdict = _incarnation?.Judge(group, message, stamp) ?? IncarnationVerdict.Pass;
-        if (verdict != IncarnationVerdict.Pass)
-        {
-            Find(group)?.Raft.NoteRefused(message, "the sender may belong to another life of the cluster");
-            return verdict == IncarnationVerdict.Refuse ? RpcIdentity.OtherIncarnation(sender.From) : null;
-        }
-
-        Links.LearnAddress(sender.From, sender.Address);
-        Links.Heard(sender.From);
-        if (Find(group) is not { } replica)
-            return null;
-        // The store may have outgrown a learner since its hello.
-        if (_peers.Admits(sender, replica, out var refusal))
-            replica.Receive(message);
-        return refusal;
     }
 }

@@ -44,15 +44,10 @@ public sealed record RaftNodeOptions
     /// <summary>The protocol versions that the node supports. Tests run older releases in this way.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
-    /// <summary>
-    /// Whether the node has a <see cref="ClusterIncarnation"/>. Its first group must start first, and stay.
-    /// </summary>
-    internal bool KeepsIncarnation { get; init; }
-
     /// <summary>The rights of a class's clients; <see langword="null"/> allows everything.</summary>
     internal ClassPermissions? Permissions { get; init; }
 
-    /// <summary>The account of the node's memory; <see langword="null"/>: the memory has no limit.</summary>
+    /// <summary>The account of a node that owns its heap; <see langword="null"/>: the platform's budget.</summary>
     internal MemoryAccount? Memory { get; init; }
 
     /// <summary>The node of a replica.</summary>

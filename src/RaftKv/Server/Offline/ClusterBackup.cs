@@ -109,6 +109,7 @@ public static class ClusterBackup
     /// <see cref="RaftNode.FoundAsync"/>, with the same backup and the same members. Members of the old cluster and of
     /// the new one refuse each other. If the call fails, the disk has nothing with which a node would start. The state
     /// does not change; for a key-value store, use <c>raftkv snapshot restore</c>, which moves the revision.
+    /// The backup of any group becomes group 0. <see cref="RestoreGroupsAsync"/> keeps the numbers.
     /// </summary>
     /// <param name="source">The directory of the backup.</param>
     /// <param name="name">The backup's file name.</param>
@@ -123,18 +124,48 @@ public static class ClusterBackup
         IDisk disk)
     {
         using var file = await SnapshotFile.OpenAsync(source, name);
-        RequireFull(file);
-        // Verify the backup before anything is written.
-        var old = await ReadAsync<bool>(file, null);
-        var members = new Configuration(founders.Members, old.HighestId, FoundingOf(founders, [file], 0));
-        await NewStorage.CreateAsync(disk, storage, new(clusterId, self), shards: 0, async node =>
+        await RestoreFilesAsync(new() { [GroupId.First] = file }, new(clusterId, self), founders, storage, disk);
+    }
+
+    /// <summary>
+    /// Like <see cref="RestoreAsync"/>, but restores the backups of several groups, each into the group from which it
+    /// was saved. All first members must get the same backups.
+    /// </summary>
+    /// <param name="source">The directory of the backups.</param>
+    /// <param name="names">The backups' file names, in any order.</param>
+    /// <param name="clusterId">The new cluster's name.</param>
+    /// <param name="self">The member.</param>
+    /// <param name="founders">The first members of each group.</param>
+    /// <param name="storage">Settings of the member's log.</param>
+    /// <param name="disk">The member's empty disk.</param>
+    /// <exception cref="ArgumentException">There is no name, or two backups are of the same group.</exception>
+    /// <exception cref="IOException">A disk fails, or a backup is damaged.</exception>
+    public static async Task RestoreGroupsAsync(
+        IDisk source, IReadOnlyList<string> names, string clusterId, NodeId self, Configuration founders,
+        StorageOptions storage, IDisk disk)
+    {
+        if (names.Count == 0)
+            throw new ArgumentException("Name at least one backup.", nameof(names));
+        var files = new SortedDictionary<GroupId, SnapshotFile>();
+        try
         {
-            var (persister, _) = await node.OpenGroupAsync(GroupId.First, FirstStart.Joins);
-            var copy = new Copy(file);
-            await StoredState.ReplaceAsync(
-                persister, new(file.Id.Index.Next, file.Id.Term.Next), members, copy, copy.ReadNextAsync);
-            await persister.FlushAsync();
-        });
+            foreach (var name in names)
+            {
+                var file = await SnapshotFile.OpenAsync(source, name);
+                var group = file.Header.Group;
+                if (files.TryAdd(group, file))
+                    continue;
+                file.Dispose();
+                throw new ArgumentException($"{files[group].Name} and {name} are both of {group}.", nameof(names));
+            }
+
+            await RestoreFilesAsync(files, new(clusterId, self), founders, storage, disk);
+        }
+        finally
+        {
+            foreach (var file in files.Values)
+                file.Dispose();
+        }
     }
 
     /// <summary>
@@ -160,6 +191,37 @@ public static class ClusterBackup
             hash.Append("edited"u8);
         hash.Append(shardMap);
         return Configuration.RestoredFounding(hash.GetCurrentHashAsUInt64());
+    }
+
+    private static async Task RestoreFilesAsync(
+        SortedDictionary<GroupId, SnapshotFile> files, StorageIdentity owner, Configuration founders,
+        StorageOptions storage, IDisk disk)
+    {
+        var founding = FoundingOf(founders, files.Values, 0);
+        var members = new Dictionary<GroupId, Configuration>();
+        // Verify the backups before anything is written.
+        foreach (var (group, file) in files)
+        {
+            RequireFull(file);
+            var old = await ReadAsync<bool>(file, null);
+            members[group] = new Configuration(founders.Members, old.HighestId, founding);
+        }
+
+        await NewStorage.CreateAsync(disk, storage, owner, shards: 0, async node =>
+        {
+            foreach (var (group, file) in files)
+            {
+                var (persister, _) = await node.OpenGroupAsync(group, FirstStart.Joins);
+                var copy = new Copy(file);
+                await StoredState.ReplaceAsync(
+                    persister, new(file.Id.Index.Next, file.Id.Term.Next), members[group], copy, copy.ReadNextAsync);
+                await persister.FlushAsync();
+            }
+
+            // Only the restore knows that this snapshot is the cluster's first, and not one that a node took later.
+            if (files.TryGetValue(GroupId.First, out var first))
+                await new IncarnationFile(founding, Incarnation: 0, first.Id.Index.Next).WriteAsync(disk);
+        });
     }
 
     private static void RequireFull(SnapshotFile file)

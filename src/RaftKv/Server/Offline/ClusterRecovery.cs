@@ -25,7 +25,7 @@ public sealed class ClusterRecovery : IDisposable
         (_storage, _self, _founding) = (storage, self, founding);
 
     /// <summary>The groups that are not added yet.</summary>
-    public IReadOnlyCollection<GroupId> Groups => _storage.Unopened;
+    public IReadOnlyCollection<GroupId> Groups => [.. _storage.Unopened];
 
     /// <summary>Opens the data of a stopped node.</summary>
     /// <param name="clusterId">The cluster's name. It does not change.</param>

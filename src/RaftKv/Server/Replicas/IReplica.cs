@@ -59,6 +59,9 @@ internal interface IReplica : IDisposable
     /// <summary>Leaves the cluster to the other members for good, and keeps the state readable.</summary>
     void Withdraw();
 
+    /// <summary>Begins a snapshot if the log takes more than its part of the process's memory.</summary>
+    void TrimLog();
+
     /// <summary>Waits for a read barrier; see <see cref="Replica{TResult}.ReadAsync"/>.</summary>
     Task<ReadOutcome> ReadAsync(bool byLease = false);
 

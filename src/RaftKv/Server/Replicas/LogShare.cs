@@ -8,7 +8,8 @@ internal static class LogShare
     /// <summary>Lowers the limits of a replica's log to the part of one among so many groups.</summary>
     public static ReplicaOptions Fit(ReplicaOptions replica, MemoryAccount? memory, int groups)
     {
-        if (memory is not { LimitBytes: > 0 })
+        // In a user's process, each group gets a LogLimit instead.
+        if (memory is not { LimitBytes: > 0, Budget: null })
             return replica;
         var log = memory.Policy.LogOf(groups);
         var uncommittedBytes = Math.Min(replica.Raft.MaxUncommittedBytes, log.UncommittedBytes);

@@ -40,6 +40,13 @@ public sealed partial class Replica<TResult>
 
     void IReplica.Withdraw() => _inbox.Withdraw(_raft);
 
+    void IReplica.TrimLog()
+    {
+        var canCut = !_stopped && !Snapshots.IsSaving && State.IsConsistent && !Owner.IsWorkerBusy && !Owner.KeepsLog;
+        if (canCut && Applied > Snapshots.LastCut.Index && _options.DefaultLimit is { ExceedsPart: true })
+            Snapshots.TakeNow();
+    }
+
     void IReplicaLoop.ScheduleTurn() => _inbox.ScheduleTurn();
 
     void IReplicaLoop.Fail(Exception fault) => Fail(fault);
@@ -84,7 +91,7 @@ public sealed partial class Replica<TResult>
                 Storage.MoveLog();
             if (!_stopped)
             {
-                Owner.CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
+                CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
                 _commitNotice.TurnEnded(now);
                 var deadlineOfCore = Math.Min(_raft.NextDeadline, _raft.HandOverDeadline);
                 _inbox.WakeAt(Math.Min(deadlineOfCore, _commitNotice.Deadline));
@@ -154,6 +161,12 @@ public sealed partial class Replica<TResult>
             _monitor.Measure(TurnWork.Reads);
         }
         while (!_effects.IsEmpty);
+    }
+
+    private void CountLogMemory(long bytes)
+    {
+        Owner.CountLogMemory(bytes);
+        _options.Limit?.Count(bytes);
     }
 
     private void Decide(in ProposalResult result)

@@ -87,6 +87,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <summary>Raised when the leader's snapshot has replaced the state, before the next entry is applied.</summary>
     internal event Action? SnapshotInstalled;
 
+    /// <summary>Raised when the replica has stopped, with or without a fault.</summary>
+    internal event Action? Ended;
+
     /// <summary>The consensus core, for status and checks.</summary>
     public Raft Raft => _raft;
 
@@ -293,7 +296,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             return;
         _stopped = true;
         Background.Stop();
-        Owner.CountLogMemory(0);
+        CountLogMemory(0);
         _inbox.Dispose();
         _persister.Dispose();
         _pending.Stop();
@@ -302,6 +305,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         NextLeader.Release();
         _silence.Release();
         NextTurn.Release();
+        Ended?.Invoke();
     }
 
     /// <summary>Stops the replica because of a fault. The node must stop, too.</summary>

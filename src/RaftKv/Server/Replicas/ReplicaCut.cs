@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using RaftKv.Consensus;
+using RaftKv.Storage;
 
 namespace RaftKv.Server;
 
@@ -22,7 +23,7 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
     {
         _counter.Destination = writer;
         if (_begun)
-            return state.WriteNext(_counter);
+            return WriteNextOfState();
         _begun = true;
         var bytes = ConfigurationCodec.Encode(configuration);
         BinaryPrimitives.WriteInt32LittleEndian(writer.GetSpan(LengthBytes), bytes.Length);
@@ -32,6 +33,19 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
     }
 
     public void Dispose() => state.Dispose();
+
+    private bool WriteNextOfState()
+    {
+        try
+        {
+            return state.WriteNext(_counter);
+        }
+        catch (IOException failure)
+        {
+            StateMachineFault.Mark(failure);
+            throw;
+        }
+    }
 
     private sealed class CountingWriter : IBufferWriter<byte>
     {

@@ -6,6 +6,13 @@ namespace RaftKv.Server;
 /// <summary>Settings of a replica.</summary>
 public sealed record ReplicaOptions
 {
+    private const long DefaultTrailingBytes = 16 * 1024 * 1024;
+
+    // Null: the program has not set the option, so its default may follow the heap.
+    private readonly long? _snapshotEveryBytes;
+    private readonly long? _trailingBytes;
+    private readonly long? _maxLogBytes;
+
     /// <summary>Settings of the consensus core.</summary>
     public required RaftOptions Raft { get; init; }
 
@@ -22,7 +29,11 @@ public sealed record ReplicaOptions
     /// A snapshot is also taken when the log since the last one uses this much memory, if
     /// <see cref="SnapshotLogPercent"/> allows it.
     /// </summary>
-    public long SnapshotEveryBytes { get; init; } = 64 * 1024 * 1024;
+    public long SnapshotEveryBytes
+    {
+        get => _snapshotEveryBytes ?? (64 * 1024 * 1024);
+        init => _snapshotEveryBytes = value;
+    }
 
     /// <summary>
     /// A snapshot is taken only when the log since the last one uses this percentage of the state's memory. A high
@@ -38,16 +49,37 @@ public sealed record ReplicaOptions
 
     /// <summary>
     /// The most payload bytes in those entries. While a follower receives a snapshot, the leader keeps all entries
-    /// after that snapshot: up to this size in memory, and further ones on its disk.
+    /// after that snapshot: up to this size in memory, and further ones on its disk. Default: 16 MiB, or less if
+    /// the default of <see cref="MaxLogBytes"/> is low.
     /// </summary>
-    public long TrailingBytes { get; init; } = 16 * 1024 * 1024;
+    public long TrailingBytes
+    {
+        get => _trailingBytes ?? Math.Min(DefaultTrailingBytes, DefaultLimit?.TrailingBytes ?? long.MaxValue);
+        init => _trailingBytes = value;
+    }
 
     /// <summary>
     /// The most memory for the log. At half of it a snapshot is taken, whatever <see cref="SnapshotLogPercent"/> says.
     /// If the log is full before the snapshot is saved, commands wait or get <see cref="ProposalStatus.Busy"/>, and a
-    /// follower accepts no entries. Otherwise clients that outrun the snapshots could use up the memory.
+    /// follower accepts no entries. Otherwise clients that outrun the snapshots could use up the memory. By
+    /// default, all logs of a process share 15 % of its heap. A simulated node has no limit.
     /// </summary>
-    public long MaxLogBytes { get; init; } = long.MaxValue;
+    public long MaxLogBytes
+    {
+        get => _maxLogBytes ?? Limit?.LogBytes ?? long.MaxValue;
+        init => _maxLogBytes = value;
+    }
+
+    internal bool HasMaxLogBytes => _maxLogBytes is not null;
+
+    /// <summary>The log's place in the budget of its process. Only the options of a running replica have one.</summary>
+    internal LogLimit? Limit { get; init; }
+
+    /// <summary>The <see cref="Limit"/>, unless the program has set its own.</summary>
+    internal LogLimit? DefaultLimit => HasMaxLogBytes ? null : Limit;
+
+    /// <summary>The least <see cref="MaxLogBytes"/> with which the other explicit options take effect.</summary>
+    internal long NeededLogBytes => long.CreateSaturating((2.0 * (_snapshotEveryBytes ?? 0)) + (_trailingBytes ?? 0));
 
     /// <summary>Checks the settings.</summary>
     /// <exception cref="ArgumentException">A setting is out of range; the message names it.</exception>

@@ -11,6 +11,7 @@ namespace RaftKv.Server;
 /// <param name="completed">Called when the state machine has its new state.</param>
 internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed = null) : ISnapshotRestore
 {
+    private readonly MarkedRestore? _state = state is null ? null : new(state);
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
     private int _read;
     private Configuration? _configuration;
@@ -39,20 +40,20 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
         }
 
         if (!bytes.IsEmpty)
-            state?.Read(bytes);
+            _state?.Read(bytes);
     }
 
     public void BeginChanges()
     {
         _ = Configuration;
         (_head, _read, _configuration) = (new byte[ReplicaCut.LengthBytes], 0, null);
-        state?.BeginChanges();
+        _state?.BeginChanges();
     }
 
     public void Complete()
     {
         _ = Configuration;
-        state?.Complete();
+        _state?.Complete();
         completed?.Invoke();
     }
 

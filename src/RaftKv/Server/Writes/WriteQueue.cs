@@ -26,18 +26,21 @@ internal sealed class WriteQueue
     private readonly Replica<KvResult> _replica;
     private readonly LinkWindow _window;
     private readonly LogRoom _room;
+    private readonly Func<IClientAccess?> _access;
     private readonly BacklogWarnings _warnings;
     private readonly Lane[] _lanes;
     private readonly Dictionary<RequestKey, LinkedListNode<WaitingWrite>> _places = [];
     private long _searchedAt;
     private bool _isServing;
 
-    public WriteQueue(RaftNode node, Replica<KvResult> replica, LinkWindow window, LogRoom room)
+    public WriteQueue(
+        RaftNode node, Replica<KvResult> replica, LinkWindow window, LogRoom room, Func<IClientAccess?> access)
     {
         _node = node;
         _replica = replica;
         _window = window;
         _room = room;
+        _access = access;
         _lanes = [.. Enum.GetValues<WriteLane>().Select(_ => new Lane(node.Time))];
         _warnings = new BacklogWarnings(replica.Raft, replica.Notices);
         replica.Notices.LeaderTurnEnded += Observe;
@@ -48,7 +51,7 @@ internal sealed class WriteQueue
 
     private long Now => _node.Time.GetElapsedTime(0).Ticks;
 
-    private int VersionOfUsers => _node.Access?.Version ?? 0;
+    private int VersionOfUsers => _access()?.Version ?? 0;
 
     /// <summary>Whether a request that arrives at the leader now must wait.</summary>
     public bool Holds(KvRequest request)

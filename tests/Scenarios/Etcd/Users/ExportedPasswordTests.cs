@@ -3,6 +3,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Node.Commands;
+using RaftKv.Server;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using Xunit;

@@ -1,7 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 

@@ -1,9 +1,9 @@
 using FsCheck.Xunit;
 using RaftKv.Client;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
+using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd.Users;

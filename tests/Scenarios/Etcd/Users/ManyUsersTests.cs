@@ -3,6 +3,7 @@ using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
 using RaftKv.Rigs;
+using RaftKv.Server;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
@@ -43,7 +44,7 @@ public sealed class ManyUsersTests
         await lab.AddUserAsync("eve", Owns("a"));
         await using var eve = await lab.ConnectAsync("eve");
         // A search allocates nothing and counts no work. It shows by finding nothing.
-        var lists = ClerkAccess.Apply(lab.Server, lab.Platform).Current!;
+        var lists = lab.Server.GuardNode().Current!;
         lists.Users.Clear();
         lists.Roles.Clear();
 
@@ -58,7 +59,7 @@ public sealed class ManyUsersTests
     public void Listing_the_permissions_of_a_user_counts_as_work_once() => Run(async lab =>
     {
         await lab.AddUserAsync("eve", Owns("a"), Owns("b"), Owns("c"));
-        var eve = ClerkAccess.Apply(lab.Server, lab.Platform).AccessOf("eve")!;
+        var eve = lab.Server.GuardNode().AccessOf("eve")!;
         var before = lab.Server.Turns.Total;
 
         eve.MayRead(new());

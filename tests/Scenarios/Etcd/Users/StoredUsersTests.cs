@@ -1,6 +1,5 @@
 using RaftKv.CoreRigs;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Server;

@@ -237,8 +237,8 @@ internal sealed class EtcdMembers
         };
         var monitor = new MemberMonitor(_run.World, (SimLoop)platform.Loop);
         var services = new EtcdServices(
-            server, options, platform, _settings.Limits, hasher,
-            $"http://{options.Address}:2379", new PeerUrls(RequireAddress: RequireNoPort), monitor);
+            server, options, platform with { RequireAddress = RequireNoPort }, _settings.Limits, hasher,
+            $"http://{options.Address}:2379", monitor);
         _cluster.Machines[host].Services = services;
         _cluster.Machines[host].IsHashing = () => hasher.IsBusy;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop, monitor);

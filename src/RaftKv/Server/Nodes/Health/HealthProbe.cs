@@ -19,9 +19,13 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
     /// <summary>The node's checks; <see langword="null"/> until it has read its data.</summary>
     public NodeHealth? Health { get; set; }
 
-    /// <summary>Checks whether the node is alive: its loop responds.</summary>
-    public Task<HealthReport> LiveAsync() =>
-        AskAsync(() => Task.FromResult(new HealthReport([])), HealthCheck.Timeout);
+    /// <summary>Says on the loop why only a restart helps the node; <see langword="null"/> while it runs.</summary>
+    public Func<string?> WhyStopped { get; init; } = static () => null;
+
+    /// <summary>Checks whether the node is alive: its loop responds, and its replica has not stopped.</summary>
+    public Task<HealthReport> LiveAsync() => AskAsync(
+        () => Task.FromResult(new HealthReport(WhyStopped() is { } fault ? [new("replica", fault)] : [])),
+        HealthCheck.Timeout);
 
     /// <summary>Checks whether the node is ready for writes.</summary>
     public Task<HealthReport> ReadyAsync(bool needsVote = false) => Health is { } health

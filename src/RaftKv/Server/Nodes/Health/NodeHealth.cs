@@ -23,12 +23,15 @@ internal sealed class NodeHealth : IDisposable
     private readonly DiskProbe _probe;
     private readonly HealthCheck _disk;
     private readonly List<(string Check, Func<string?> Fault)> _rules = [];
+    private readonly List<Func<string?>> _warnings = [];
     private Dictionary<IReplica, ReplicaHealth> _replicas = [];
 
     public NodeHealth(RaftNode node)
     {
         (_node, _probe) = (node, new DiskProbe(node.Platform.Disk));
         _disk = new HealthCheck(node.Time, "a flush has not ended", _probe.RunAsync);
+        AddWarning(() => Certificate()?.Warning(node.Time.GetUtcNow()));
+        AddWarning(() => RefusedCertificate());
         Add("address", () => WrongOwnAddress() ?? WrongOtherAddress());
         Add(Certificates, () => Certificate()?.Fault(node.Time.GetUtcNow()));
         Add(Ports, () => node.Rpc.Accepted.RecentRefusal is { } reason
@@ -77,8 +80,7 @@ internal sealed class NodeHealth : IDisposable
     ];
 
     /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
-    public IReadOnlyList<string> Warnings =>
-        [.. new[] { Certificate()?.Warning(_node.Time.GetUtcNow()), RefusedCertificate() }.OfType<string>()];
+    public IReadOnlyList<string> Warnings => [.. _warnings.Select(warning => warning()).OfType<string>()];
 
     /// <summary>Whether a group of this node has other members.</summary>
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
@@ -96,6 +98,9 @@ internal sealed class NodeHealth : IDisposable
     /// <param name="check">The name of the check.</param>
     /// <param name="fault">Returns what is wrong and what to do; <see langword="null"/> if all is well.</param>
     public void Add(string check, Func<string?> fault) => _rules.Add((check, fault));
+
+    /// <summary>Adds a source of <see cref="Warnings"/>. It returns <see langword="null"/> if all is well.</summary>
+    public void AddWarning(Func<string?> warning) => _warnings.Add(warning);
 
     /// <summary>Checks whether the node is ready for writes. Causes come before their effects.</summary>
     public async Task<HealthReport> CheckAsync()

@@ -49,6 +49,7 @@ internal sealed partial class ClusterIncarnation
     private Term _loneProposalTerm;
     private IncarnationFile _stored;
     private bool _isSaving;
+    private Task _saved = Task.CompletedTask;
     private long _waitingSince;
     private long? _deafSince;
     private bool _hasReportedDeafness;
@@ -96,6 +97,13 @@ internal sealed partial class ClusterIncarnation
 
     /// <summary>The content of the node's file; <see langword="null"/> while it is being written.</summary>
     public IncarnationFile? Durable => _isSaving ? null : _stored;
+
+    /// <summary>Waits until the node's file is written, and returns its content.</summary>
+    public async Task<IncarnationFile> SavedAsync()
+    {
+        await _saved;
+        return _stored;
+    }
 
     /// <summary>Stores the cluster that a blank node is going to join. No other write may be under way.</summary>
     public void Expect(ulong founding, ulong id) => Store(new IncarnationFile(founding, id, _origin));
@@ -308,7 +316,7 @@ internal sealed partial class ClusterIncarnation
         _stored = content;
         _isSaving = true;
         _waitingSince = _platform.Time.GetTimestamp();
-        _replica.Background.Run(SaveAsync);
+        _replica.Background.Run(stopping => _saved = SaveAsync(stopping));
     }
 
     private async Task SaveAsync(CancellationToken stopping)

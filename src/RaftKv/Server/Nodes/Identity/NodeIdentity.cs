@@ -16,6 +16,9 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     private ulong _adopted;
     private bool _hasUnreadData;
 
+    // The fingerprint that the node had when its first group was deleted; 0: none.
+    private ulong _outlived;
+
     /// <summary>The fingerprint in the node's data; 0 if it has none, or has not read it yet.</summary>
     public ulong Stored => _stored != 0 ? _stored : _stored = FindInReplicas();
 
@@ -25,8 +28,27 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     /// <summary>Says whether a blank node may join a caller with this address, fingerprint and incarnation.</summary>
     public Func<string, ulong, ulong, bool> MayJoin { get; set; } = static (_, _, _) => true;
 
-    /// <summary>Notes whether the node has data, before any group is opened.</summary>
-    public void Opened(NodeStorage storage) => _hasUnreadData = storage.Unopened.Any(storage.HasEntries);
+    /// <summary>
+    /// Notes whether the node has data, before any group is opened. Groups with different founders have different
+    /// fingerprints. So a node keeps the one that it has stored, whichever of its groups starts first.
+    /// </summary>
+    public async Task OpenedAsync(NodeStorage storage, IncarnationFile life)
+    {
+        _hasUnreadData = storage.Unopened.Any(storage.HasEntries);
+        _outlived = life.HasOutlivedFirstGroup ? life.Founding : 0;
+        if (life.Founding == 0 || storage.Unopened.Count < 2 || !storage.HasEntries(GroupId.First))
+            return;
+        try
+        {
+            // A recovery may have outdated the file.
+            if ((await StoredMembers.PeekAsync(storage, GroupId.First)).Founding == life.Founding)
+                _stored = life.Founding;
+        }
+        catch (CorruptStorageException)
+        {
+            // The start of the first group reports the damage. The other groups do not need its data.
+        }
+    }
 
     /// <summary>
     /// Reads the fingerprint from another group's data if a blank group is about to start. For example, the controller
@@ -38,7 +60,8 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
             return;
         foreach (var other in storage.Unopened.Where(storage.HasEntries).Take(1).ToArray())
         {
-            _stored = (await StoredMembers.PeekAsync(storage, other)).Founding;
+            if (_stored == 0)
+                _stored = FingerprintFrom(await StoredMembers.PeekAsync(storage, other));
             _hasUnreadData = false;
         }
     }
@@ -66,10 +89,14 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     {
         foreach (var replica in replicas)
         {
-            if (replica.Raft.Configuration.Founding is not 0 and var founding)
-                return founding;
+            if (replica.Raft.Configuration.Founding != 0)
+                return FingerprintFrom(replica.Raft.Configuration);
         }
 
         return 0;
     }
+
+    /// <summary>A recovery gives all groups a new fingerprint, which replaces any earlier one.</summary>
+    private ulong FingerprintFrom(Configuration group) =>
+        _outlived != 0 && !group.IsRestored ? _outlived : group.Founding;
 }

@@ -5,10 +5,9 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
-using RaftKv.Server;
 using Role = RaftKv.Etcd.Protocol.Role;
 
-namespace RaftKv.Etcd.Users;
+namespace RaftKv.Server;
 
 /// <summary>
 /// The users and roles as this member knows them. They are one value of the replicated store, behind a key that clients
@@ -65,7 +64,7 @@ internal sealed partial class UserRules
         };
         // The parser is loaded while the process can still open files.
         _ = UserStore.Parser.ParseFrom(_bytes);
-        BeginAsync(machine, platform.Time);
+        replica.Background.Run(stopping => BeginAsync(machine, stopping));
     }
 
     /// <summary>
@@ -102,14 +101,14 @@ internal sealed partial class UserRules
     private static bool IsUnchanged(KvStateMachine machine) =>
         machine.State.Store.Find(Key)?.ModRevision is > 0 and var revision && revision < machine.Revision;
 
-    private async void BeginAsync(KvStateMachine machine, TimeProvider time)
+    private async Task BeginAsync(KvStateMachine machine, CancellationToken stopping)
     {
         // A node may wait for hours to be added.
         var heartbeat = _replica.Raft.Options.HeartbeatInterval;
         var pause = new TimeSpan(Math.Max(_shortestPause.Ticks, heartbeat.Ticks / 5));
         while (!_replica.IsStopped
             && (!_replica.Raft.ExpectsLeader || (await _replica.ReadAsync()).Status != ReadStatus.Ready))
-            await Task.Delay(pause, time);
+            await Task.Delay(pause, _platform.Time, stopping);
         if (!_replica.IsStopped)
             Read(machine);
     }

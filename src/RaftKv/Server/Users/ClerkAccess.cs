@@ -1,9 +1,6 @@
-using RaftKv.Etcd.Calls;
 using RaftKv.KeyValue;
-using RaftKv.Platform;
-using RaftKv.Server;
 
-namespace RaftKv.Etcd.Users;
+namespace RaftKv.Server;
 
 /// <summary>
 /// Applies the users and roles to clients that speak RaftKv's own protocol. The name in the client's certificate is its
@@ -16,18 +13,7 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
 
     int IClientAccess.Version => rules.Version;
 
-    /// <summary>The users and roles of a node, which apply to all its clients from now on.</summary>
-    public static UserRules Apply(KvServer server, NodePlatform platform)
-    {
-        if (server.Node.Access is not ClerkAccess access)
-        {
-            var machine = server.StateMachine;
-            var users = new UserRules(server.Replica, machine, server.ExecuteAsync, server.Memory.Users, platform);
-            server.Node.Access = access = new ClerkAccess(machine, server.Replica.State, users);
-        }
-
-        return access.Rules;
-    }
+    bool IClientAccess.MayDeny => rules.Current is not { Enabled: false };
 
     /// <inheritdoc/>
     public bool? Permits(string? client, KvRequest request)
@@ -36,17 +22,8 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
             return null;
         if (!users.Enabled)
             return true;
-        if (Rules.AccessOf(client) is not { } found)
+        if (Rules.AccessOf(client) is not { } found || !found.Allows(request))
             return false;
-        try
-        {
-            found.Require(request);
-        }
-        catch (EtcdException)
-        {
-            return false;
-        }
-
         if (MayUseLeases(found, request))
             return true;
         // A command that is applied in part may still be taken back, with the keys that it has put on a lease.

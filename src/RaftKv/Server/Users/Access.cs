@@ -1,14 +1,12 @@
-using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
-using RaftKv.Server;
 using PermissionType = RaftKv.Etcd.Protocol.Permission.Types.Type;
 
-namespace RaftKv.Etcd.Users;
+namespace RaftKv.Server;
 
 /// <summary>
 /// The permissions of one user. Both protocols convert a call to a <see cref="KvRequest"/> and ask here, so they decide
-/// alike. Each <c>Require</c> throws an <see cref="EtcdException"/> if the permissions are not enough.
+/// alike.
 /// </summary>
 /// <param name="user">The user.</param>
 /// <param name="roles">All roles, by name.</param>
@@ -30,41 +28,23 @@ internal sealed class Access(User user, Dictionary<string, Role> roles, Action<K
 
     public bool IsAdministrator => user.Roles.Contains(Root);
 
-    public static EtcdException Denied() => EtcdException.Of(GrpcStatus.PermissionDenied, "permission denied");
-
-    public void RequireRoot()
-    {
-        if (!IsAdministrator)
-            throw Denied();
-    }
-
     /// <summary>Whether the user may read a range of the etcd API, which never has internal keys.</summary>
     public bool MayRead(KvScan range) => Covers(PermissionType.Read, range);
 
-    /// <summary>Checks the keys that a request names.</summary>
-    public void Require(KvRequest request)
+    /// <summary>Whether the user has the permissions for the keys that a request names.</summary>
+    public bool Allows(KvRequest request)
     {
-        if (InternalKeys.AreReachedBy(request))
-            RequireRoot();
-        switch (request.Traits.Permission)
+        if (InternalKeys.AreReachedBy(request) && !IsAdministrator)
+            return false;
+        return request.Traits.Permission switch
         {
-            case OperationPermission.Read:
-                Require(PermissionType.Read, KeysOf(request));
-                break;
-            case OperationPermission.Write or OperationPermission.ReadAndWrite:
-                RequireWrite(request, KeysOf(request));
-                break;
-            case OperationPermission.OfParts:
-                Require(request.Transaction!);
-                break;
-            case OperationPermission.Root:
-                RequireRoot();
-                break;
-            case OperationPermission.None:
-                break;
-            default:
-                throw Denied();
-        }
+            OperationPermission.Read => Covers(PermissionType.Read, KeysOf(request)),
+            OperationPermission.Write or OperationPermission.ReadAndWrite => AllowsWrite(request, KeysOf(request)),
+            OperationPermission.OfParts => Allows(request.Transaction!),
+            OperationPermission.Root => IsAdministrator,
+            OperationPermission.None => true,
+            _ => false,
+        };
     }
 
     /// <summary>
@@ -104,25 +84,14 @@ internal sealed class Access(User user, Dictionary<string, Role> roles, Action<K
         };
     }
 
-    private void Require(KvTransaction transaction)
-    {
-        foreach (var compare in transaction.Compares)
-            Require(PermissionType.Read, compare.Range ?? KvScan.Of(compare.Key));
-        foreach (var part in transaction.Then.Concat(transaction.Else))
-            Require(part);
-    }
+    private bool Allows(KvTransaction transaction) =>
+        transaction.Compares.All(compare => Covers(PermissionType.Read, compare.Range ?? KvScan.Of(compare.Key)))
+        && transaction.Then.Concat(transaction.Else).All(Allows);
 
-    private void RequireWrite(KvRequest write, KvScan range)
+    private bool AllowsWrite(KvRequest write, KvScan range)
     {
-        Require(PermissionType.Write, range);
-        if (write.ReturnPrevious || write.Traits.Permission == OperationPermission.ReadAndWrite)
-            Require(PermissionType.Read, range);
-    }
-
-    private void Require(PermissionType needed, KvScan wanted)
-    {
-        if (!Covers(needed, wanted))
-            throw Denied();
+        var reads = write.ReturnPrevious || write.Traits.Permission == OperationPermission.ReadAndWrite;
+        return Covers(PermissionType.Write, range) && (!reads || Covers(PermissionType.Read, range));
     }
 
     /// <summary>Whether the user's permissions cover a range together.</summary>

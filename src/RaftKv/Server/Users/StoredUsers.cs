@@ -3,7 +3,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 
-namespace RaftKv.Etcd.Users;
+namespace RaftKv.Server;
 
 /// <summary>
 /// The users and roles as a value of the store. Earlier releases let any client overwrite it, so a log may contain

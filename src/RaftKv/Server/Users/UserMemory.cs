@@ -3,7 +3,7 @@ using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
 
-namespace RaftKv.Etcd.Users;
+namespace RaftKv.Server;
 
 /// <summary>The memory of users, roles and tokens, for <see cref="MemoryUse.Users"/>.</summary>
 internal static class UserMemory

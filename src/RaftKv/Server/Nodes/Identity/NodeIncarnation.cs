@@ -1,0 +1,97 @@
+using RaftKv.Consensus;
+using RaftKv.Platform;
+using RaftKv.Storage;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// The incarnation of a whole node. Only the first group can agree on one, with its <see cref="ClusterIncarnation"/>.
+/// A program may start that group late, stop it, delete it or never have it. Meanwhile the node keeps the incarnation
+/// that it has stored, and waits for nothing.
+/// </summary>
+/// <param name="options">The node's options.</param>
+/// <param name="identity">The node's fingerprint.</param>
+/// <param name="platform">The node's platform, with the directory that fails when the node has stopped.</param>
+internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity identity, NodePlatform platform)
+{
+    // The content of the file, until the first group takes it over.
+    private IncarnationFile _stored;
+    private IReplica? _firstReplica;
+
+    /// <summary>The part that belongs to the first group, even if that has stopped since.</summary>
+    public ClusterIncarnation? OfFirstGroup { get; private set; }
+
+    /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
+    public Func<NodeId, string, ulong, bool> MayEnterLate { get; set; } = static (_, _, _) => true;
+
+    /// <inheritdoc cref="ClusterIncarnation.Id"/>
+    public ulong Id => OfFirstGroup?.Id ?? _stored.IncarnationOf(identity.Required);
+
+    /// <summary>The stamp for this node's messages.</summary>
+    public IncarnationStamp Stamp => Running?.Stamp ?? (Id != 0 ? IncarnationStamp.Bound(Id) : default);
+
+    /// <summary>False if a test runs the node as an older release.</summary>
+    private bool IsKept => options.Versions.Newest >= ProtocolVersions.WithIncarnations;
+
+    private ClusterIncarnation? Running => _firstReplica is { IsStopped: false } ? OfFirstGroup : null;
+
+    /// <summary>Reads the file. Call it once, before any group starts.</summary>
+    public async Task<IncarnationFile> ReadAsync() =>
+        _stored = IsKept ? await IncarnationFile.ReadAsync(platform.Disk) : default;
+
+    /// <summary>Takes the file back from a first group that has stopped. That may still be writing it.</summary>
+    public async Task TakeBackAsync()
+    {
+        if (OfFirstGroup is not { } stopped)
+            return;
+        _stored = await stopped.SavedAsync();
+        OfFirstGroup = null;
+        _firstReplica = null;
+    }
+
+    /// <summary>Hands the file to the first group. It has just started, and has had no turn yet.</summary>
+    public void Attach<TResult>(Replica<TResult> first)
+    {
+        if (!IsKept)
+            return;
+        OfFirstGroup = new ClusterIncarnation(_stored, identity, first.Raft, first, platform, options.NodesReturn);
+        _firstReplica = first;
+        first.SnapshotInstalled += OfFirstGroup.AdoptIdOfSnapshot;
+    }
+
+    /// <summary>Lets the fingerprint and the incarnation outlive the first group, before that is deleted.</summary>
+    public async Task OutliveFirstGroupAsync()
+    {
+        await TakeBackAsync();
+        // A program may delete the group before it starts any.
+        var founding = identity.Stored != 0 ? identity.Stored : _stored.Founding;
+        if (!IsKept || founding == 0)
+            return;
+        _stored = IncarnationFile.WithoutFirstGroup(founding, _stored.IncarnationOf(founding));
+        await _stored.WriteAsync(platform.Disk);
+    }
+
+    /// <summary>Ends the incarnation of a node whose last group was deleted.</summary>
+    public async Task ForgetAsync()
+    {
+        if (!_stored.HasOutlivedFirstGroup)
+            return;
+        _stored = default;
+        await platform.Disk.DeleteAsync(IncarnationFile.Name);
+        await platform.Disk.FlushDirectoryAsync();
+    }
+
+    /// <summary>Whether the sender's cluster may know this member with other data, so that it must wait.</summary>
+    public bool MustNotEnter(Hello sender, IncarnationStamp stamp) =>
+        Running?.HasBegunWithoutNode(stamp) == true && !MayEnterLate(sender.From, sender.Address, stamp.Incarnation);
+
+    /// <inheritdoc cref="ClusterIncarnation.Judge"/>
+    public IncarnationVerdict Judge(GroupId group, in Message message, IncarnationStamp sender)
+    {
+        if (Running is { } running)
+            return running.Judge(group, message, sender);
+        var isForeign = Id != 0 && sender.IsBound && sender.Incarnation != Id;
+        return isForeign ? IncarnationVerdict.Refuse : IncarnationVerdict.Pass;
+    }
+}

@@ -1,0 +1,39 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Chooses the permissions for the clients of each group. Those of the program come first. Then come the users of the
+/// group's own store, and then those of the store that guards the whole node.
+/// </summary>
+internal sealed class NodeAccess(ClassPermissions? permissions)
+{
+    private readonly Dictionary<GroupId, IClientAccess> _stores = [];
+    private GroupId? _guard;
+
+    /// <summary>The permissions that the program has set.</summary>
+    public IClientAccess? Own { get => permissions ?? field; set; }
+
+    /// <summary>The permissions that the program has set, or has asked for with <see cref="GuardWith"/>.</summary>
+    public IClientAccess? Chosen => Own ?? (_guard is { } group ? _stores.GetValueOrDefault(group) : null);
+
+    /// <summary>The permissions in a group; <see langword="null"/>: its clients may do everything.</summary>
+    public IClientAccess? Of(GroupId group)
+    {
+        if (Own is { } own)
+            return own;
+        var users = _stores.GetValueOrDefault(group);
+        if (users is { MayDeny: true })
+            return users;
+        return _stores.GetValueOrDefault(_guard ?? GroupId.First) is { MayDeny: true } guard ? guard : users;
+    }
+
+    /// <summary>Applies the users of a store that starts.</summary>
+    public void Add(GroupId group, IClientAccess users) => _stores[group] = users;
+
+    /// <summary>Forgets the users of a store that has stopped.</summary>
+    public void Remove(GroupId group) => _stores.Remove(group);
+
+    /// <summary>Lets the users of this store guard the node, instead of those of the first group.</summary>
+    public void GuardWith(GroupId group) => _guard = group;
+}

@@ -1,0 +1,184 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Rigs;
+using RaftKv.Scheduling;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Cluster;
+using RaftKv.Storage;
+using Xunit;
+
+namespace RaftKv.Scenarios.Server.Entries;
+
+/// <summary>Each protection holds for each <see cref="Entry"/>. A new way to start a node belongs there.</summary>
+public sealed class EntryTests
+{
+    private const int HeapBytes = 4 << 20;
+
+    private static readonly string _longText = new('x', 32 * 1024);
+
+    public static TheoryData<Entry> All => [.. Enum.GetValues<Entry>()];
+
+    public static TheoryData<Entry> Stores => [Entry.Serve, Entry.Store, Entry.StoreOnNode, Entry.StoreWithEtcdApi];
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void A_node_that_has_missed_a_second_founding_follows_nobody(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, entry);
+        await lab.FoundAsync();
+        await lab.WriteAsync("alice");
+        await rig.SleepAsync(TimeSpan.FromSeconds(1));
+        lab.Stop();
+        lab.Directory = "second";
+        await lab.FoundAsync(1, 2);
+        await lab.WriteAsync("bob", times: 3);
+
+        lab.Directory = "first";
+        await lab.StartAsync(3, FirstStart.Refused);
+        await rig.SleepAsync(TimeSpan.FromSeconds(3));
+
+        Assert.Equal(ReadStatus.NoLeader, (await lab[3].ReadAsync()).Status);
+        var refused = (await lab.StatusAsync(3)).Refused;
+        Assert.Contains(refused, server => server.Reason.Contains("another life", StringComparison.Ordinal));
+    });
+
+    [Theory]
+    [MemberData(nameof(Stores))]
+    public void Each_leader_denies_a_client_without_a_user(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, entry)
+        {
+            Adapt = platform => platform with
+            {
+                Network = new NamedPeers(platform.Network, host => host == rig.Host.Name, host => host),
+            },
+        };
+        await lab.FoundAsync();
+        await using var member = lab.NewClerk();
+        var users = StoredUsers.NextValue(new ClerkUsers().ToStored(), rig.Platform.Entropy);
+        await member.CompareAndSwapAsync(UserRules.Key, null, users);
+        var guest = rig.World.AddNode("guest", _ => { });
+        guest.Start();
+
+        for (var id = 1; id <= 3; id++)
+        {
+            await member.TransferLeadershipAsync(id);
+            var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = [lab.AddressOf(id)] };
+            Task? put = null;
+            guest.Post(() => put = new Clerk(guest.Platform!, options).PutAsync("key", "value").AsTask());
+            await rig.UntilAsync(() => put is { IsCompleted: true }, TimeSpan.FromSeconds(5));
+
+            var denial = await Assert.ThrowsAsync<KvRejectedException>(() => put!);
+            Assert.Contains("permission denied", denial.Message, StringComparison.Ordinal);
+        }
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void A_restart_with_Founds_works_and_warns_in_the_log_and_the_status(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, entry);
+        await lab.FoundAsync();
+        lab.Stop();
+
+        await lab.StartAsync(1, FirstStart.Founds(lab.Founders));
+        await lab.StartAsync(2, FirstStart.Refused);
+        await lab.SettleAsync();
+        await lab.WriteAsync("value");
+
+        Assert.Contains(GroupFounding.RepeatedWarning, (await lab.StatusAsync(1)).Warnings);
+        Assert.DoesNotContain(GroupFounding.RepeatedWarning, (await lab.StatusAsync(2)).Warnings);
+        Assert.Single(rig.Lines, line => line.Event == "FoundsAgain");
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void A_lone_node_gets_no_warning_about_Founds(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, entry, count: 1);
+        await lab.FoundAsync();
+        lab.Stop();
+
+        await lab.StartAsync(1, FirstStart.Founds(lab.Founders));
+
+        Assert.DoesNotContain(GroupFounding.RepeatedWarning, (await lab.StatusAsync(1)).Warnings);
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void The_log_and_the_history_fit_into_the_heap(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = await FoundAloneAsync(rig, entry, new MemoryBudget(HeapBytes), options => options);
+
+        await lab.WriteAsync(_longText, times: HeapBytes / _longText.Length);
+
+        Assert.InRange(lab[1].Raft.Log.PayloadBytes, 0, HeapBytes * 15 / 100);
+        Assert.All(lab.Stores.Values, store => Assert.InRange(store.StateMachine.HistoryBytes, 0, HeapBytes / 8));
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Explicit_limits_win(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = await FoundAloneAsync(rig, entry, new MemoryBudget(HeapBytes), options => options with
+        {
+            Replica = options.Replica with { MaxLogBytes = HeapBytes },
+            KeyValue = new KvOptions { MaxHistoryBytes = HeapBytes },
+        });
+
+        await lab.WriteAsync(_longText, times: HeapBytes / 4 / _longText.Length);
+
+        Assert.InRange(lab[1].Raft.Log.PayloadBytes, HeapBytes / 4, HeapBytes);
+        Assert.All(lab.Stores.Values, store => Assert.InRange(store.StateMachine.OldestRevision, 0, 1));
+    });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Small_writes_go_on_beside_a_full_cache_and_only_a_class_measures_the_heap(Entry entry) =>
+        Rig.Run(async rig =>
+        {
+            const long CacheBytes = HeapBytes * 9L / 10;
+            var measurements = 0;
+            var lab = new EntryLab(rig, entry, count: 1)
+            {
+                Adapt = platform => platform with
+                {
+                    Memory = new MemoryBudget(HeapBytes, () => CacheBytes),
+                    LiveHeapBytes = _ => CacheBytes + measurements++,
+                },
+            };
+            await lab.FoundAsync();
+            await rig.SleepAsync(TimeSpan.FromSeconds(2));
+
+            await lab.WriteAsync(new string('x', 1000), times: 200);
+
+            Assert.InRange(lab[1].Raft.Log.PayloadBytes, 0, HeapBytes / 100);
+            Assert.Equal(entry == Entry.ClassHost, measurements > 0);
+        });
+
+    [Theory]
+    [MemberData(nameof(All))]
+    public void The_status_names_the_fault_of_a_stopped_replica(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, entry, count: 1);
+        await lab.FoundAsync();
+
+        lab[1].Fail(new IOException("the disk is gone"));
+
+        Assert.Equal(["the replica has stopped: the disk is gone"], (await lab.StatusAsync(1)).Faults);
+    });
+
+    private static async Task<EntryLab> FoundAloneAsync(
+        Rig rig, Entry entry, MemoryBudget budget, Func<KvServerOptions, KvServerOptions> configure)
+    {
+        var lab = new EntryLab(rig, entry, count: 1)
+        {
+            Adapt = platform => platform with { Memory = budget },
+            Configure = configure,
+        };
+        await lab.FoundAsync();
+        return lab;
+    }
+}

@@ -1,0 +1,269 @@
+using System.Buffers;
+using System.Text;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Rigs;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Storage;
+using RaftKv.Wire;
+using Xunit;
+
+namespace RaftKv.Scenarios.Server.Entries;
+
+/// <summary>A program that runs several groups of its own on bare nodes.</summary>
+public sealed class OwnGroupTests
+{
+    private static readonly byte[] _command = [.. "key=value"u8];
+    private static readonly StorageOptions _storage = new() { SegmentBytes = 4096 };
+
+    [Fact]
+    public void A_group_with_an_unknown_founder_is_refused_and_the_remedy_works() => Rig.Run(async rig =>
+    {
+        RaftNode[] nodes = [NewNode(rig, 1), NewNode(rig, 2)];
+        await StartAsync(nodes[0], 0, Founds(1));
+
+        var refusal = await Assert.ThrowsAsync<ArgumentException>(() => StartAsync(nodes[0], 1, Founds(1, 2)));
+
+        Assert.Contains($"`founding: {nodes[0].Founding}`", refusal.Message, StringComparison.Ordinal);
+        var remedy = FirstStart.Founds(new Configuration(Members(1, 2).Members, founding: nodes[0].Founding));
+        await WriteAsync(rig, await StartAsync(nodes[0], 1, remedy), await StartAsync(nodes[1], 1, remedy));
+    });
+
+    [Fact]
+    public void Groups_that_start_together_cannot_split_a_cluster_either() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+
+        var first = StartAsync(node, 0, Founds(1));
+        var second = StartAsync(node, 1, Founds(1, 2));
+
+        await first;
+        await Assert.ThrowsAsync<ArgumentException>(() => second);
+    });
+
+    [Fact]
+    public void A_founder_that_is_known_only_to_other_nodes_is_asked() => Rig.Run(async rig =>
+    {
+        RaftNode[] nodes = [NewNode(rig, 1), NewNode(rig, 2)];
+        await StartAsync(nodes[0], 0, Founds(1));
+        await StartAsync(nodes[1], 5, FirstStart.Founds(new(Members(2).Members, founding: nodes[0].Founding)));
+
+        await WriteAsync(rig, await StartAsync(nodes[0], 1, Founds(1, 2)), await StartAsync(nodes[1], 1, Founds(1, 2)));
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_group_of_some_members_works_after_a_restart_without_the_first_group(bool deletes) =>
+        Rig.Run(async rig =>
+        {
+            RaftNode[] nodes = [NewNode(rig, 1), NewNode(rig, 2)];
+            await WriteAsync(
+                rig, await StartAsync(nodes[0], 0, Founds(1, 2, 3)), await StartAsync(nodes[1], 0, Founds(1, 2, 3)));
+            await StartAsync(nodes[0], 1, Founds(1, 2));
+            var other = await StartAsync(nodes[1], 1, Founds(1, 2));
+            if (deletes)
+                await nodes[0].DeleteGroupAsync(GroupId.First);
+            nodes[0].Dispose();
+
+            var restarted = NewNode(rig, 1);
+
+            await WriteAsync(rig, await StartAsync(restarted, 1, FirstStart.Refused), other);
+            Assert.Equal(nodes[1].Incarnation, restarted.Incarnation);
+        });
+
+    [Fact]
+    public void An_exception_of_a_service_fails_its_call_and_names_a_bad_request() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var service = new ServiceId(ServiceId.FirstFree);
+        node.Serve(service, (_, request) => request.Length switch
+        {
+            1 => throw new ArgumentException("too short"),
+            2 => throw new IOException("a secret path"),
+            _ => Task.FromResult(request),
+        });
+        using var client = new ServiceClient(rig.Platform, SimCluster.ClusterId, AddressOf(1));
+
+        var bad = await Assert.ThrowsAsync<ClerkOutcomeUnknownException>(() => CallAsync(1));
+        var failed = await Assert.ThrowsAsync<ClerkOutcomeUnknownException>(() => CallAsync(2));
+
+        Assert.Contains("too short", bad.Message, StringComparison.Ordinal);
+        Assert.DoesNotContain("secret", failed.Message, StringComparison.Ordinal);
+        Assert.Equal(3, (await CallAsync(3)).Length);
+
+        Task<ReadOnlyMemory<byte>> CallAsync(int bytes) =>
+            client.CallAsync(service, GroupId.First, new byte[bytes], TimeSpan.FromSeconds(1));
+    });
+
+    [Fact]
+    public void A_missing_file_of_a_cut_stops_only_its_group_and_the_status_names_that() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var sound = await StartAsync(node, 0, Founds(1));
+        var options = OptionsOf(node, Founds(1)) with { SnapshotEveryEntries = 2, SnapshotLogPercent = 0 };
+        var broken = await node.StartGroupAsync(new GroupId(1), options, new MissingFile());
+        Exception? fault = null;
+        broken.Failed += failure => fault = failure;
+
+        await rig.UntilAsync(() => fault is not null, TimeSpan.FromSeconds(5));
+
+        Assert.IsType<FileNotFoundException>(fault);
+        await WriteAsync(rig, sound);
+        Assert.Equal(
+            ["group 1: the replica has stopped: no file"], AdministrationService.StatusOf(node, sound).Faults);
+    });
+
+    [Fact]
+    public void A_missing_file_of_a_restore_stops_only_its_group() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var sound = await StartAsync(node, 0, Founds(1));
+        var options = OptionsOf(node, Founds(1)) with { SnapshotEveryEntries = 2, SnapshotLogPercent = 0 };
+        await WriteAsync(rig, await node.StartGroupAsync(new GroupId(1), options, new TextTable()));
+        await rig.SleepAsync(Rig.Moment);
+        await node.StopGroupAsync(new GroupId(1));
+
+        await Assert.ThrowsAsync<FileNotFoundException>(
+            () => node.StartGroupAsync(new GroupId(1), options, new MissingFile()));
+
+        await WriteAsync(rig, sound);
+    });
+
+    [Theory]
+    [InlineData(10_000)]
+    [InlineData(2)]
+    public void The_recovery_of_a_store_refuses_a_state_machine(int snapshotEvery) => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var options = OptionsOf(node, Founds(1)) with { SnapshotEveryEntries = snapshotEvery, SnapshotLogPercent = 0 };
+        await WriteAsync(rig, await node.StartGroupAsync(GroupId.First, options, new TextTable()));
+        await rig.SleepAsync(Rig.Moment);
+        node.Dispose();
+
+        var refusal = await Assert.ThrowsAsync<IOException>(async () =>
+        {
+            using var recovery = await StoreRecovery.OpenAsync(
+                LabCluster.OptionsOf(Members(1).Members[0]), shards: 0, DiskOf(rig, "n1"));
+            await recovery.ReadKeptAsync(store => store.KeyCount);
+        });
+
+        Assert.Contains("ClusterRecovery", refusal.Message, StringComparison.Ordinal);
+        Assert.Equal("value", await ReadAsync(rig, await StartAsync(NewNode(rig, 1), 0, FirstStart.Refused), "key"));
+    });
+
+    [Fact]
+    public void The_backups_of_several_groups_restore_each_into_its_own() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var backups = DiskOf(rig, "backups");
+        foreach (var group in (int[])[0, 3])
+        {
+            var replica = await StartAsync(node, group, Founds(1));
+            await WriteAsync(rig, replica);
+            await replica.ProposeAsync((byte[])[.. "group="u8, (byte)('0' + group)]);
+            await using var clerk = new Clerk(
+                rig.Platform,
+                new() { ClusterId = SimCluster.ClusterId, Endpoints = [AddressOf(1)], Group = new GroupId(group) });
+            await StoreBackup.SaveAsync(clerk, backups, $"{group}");
+        }
+
+        await Assert.ThrowsAsync<ArgumentException>(() => RestoreAsync("3", "3"));
+        await RestoreAsync("3", "0");
+
+        var restored = NewNode(rig, 2);
+        Assert.Equal("0", await ReadAsync(rig, await StartAsync(restored, 0, FirstStart.Refused), "group"));
+        Assert.Equal("3", await ReadAsync(rig, await StartAsync(restored, 3, FirstStart.Refused), "group"));
+        Assert.NotEqual(0UL, restored.Incarnation);
+
+        Task RestoreAsync(params string[] names) => ClusterBackup.RestoreGroupsAsync(
+            backups, names, SimCluster.ClusterId, new NodeId(2), Members(2), _storage, DiskOf(rig, "n2"));
+    });
+
+    [Fact]
+    public void The_users_of_the_first_store_guard_the_other_groups_unless_the_program_has_its_own_access() =>
+        Rig.Run(async rig =>
+        {
+            var node = NewNode(rig, 1);
+            var store = await KvServer.StartAsync(node, GroupId.First, OptionsOf(node, Founds(1)), new KvOptions());
+            var side = await KvServer.StartAsync(node, new GroupId(1), OptionsOf(node, Founds(1)), new KvOptions());
+            await rig.SleepAsync(TimeSpan.FromSeconds(2));
+            Assert.True(side.Access!.Permits("guest", KvRequest.Get("key")));
+            await using var clerk = new Clerk(
+                rig.Platform, new() { ClusterId = SimCluster.ClusterId, Endpoints = [AddressOf(1)] });
+            var users = StoredUsers.NextValue(new ClerkUsers().ToStored(), rig.Platform.Entropy);
+
+            await clerk.CompareAndSwapAsync(UserRules.Key, null, users);
+
+            Assert.False(side.Access!.Permits("guest", KvRequest.Get("key")));
+            Assert.Null(node.Access);
+            node.Access = new OpenAccess();
+            store.GuardNode();
+            Assert.All([store, side], each => Assert.True(each.Access!.Permits("guest", KvRequest.Get("key"))));
+        });
+
+    private static string AddressOf(int id) => $"host:{id}";
+
+    private static Configuration Members(params int[] ids) =>
+        new(ids.Select(id => new Member(new NodeId(id), AddressOf(id), MemberRole.Voter)));
+
+    private static FirstStart Founds(params int[] ids) => FirstStart.Founds(Members(ids));
+
+    private static IDisk DiskOf(Rig rig, string name) =>
+        new Subdirectory(rig.Platform.Disk, name, () => Task.CompletedTask);
+
+    private static RaftNode NewNode(Rig rig, int id) => new(
+        new() { ClusterId = SimCluster.ClusterId, Id = new NodeId(id), Address = AddressOf(id), Storage = _storage },
+        rig.Platform with { Disk = DiskOf(rig, $"n{id}") });
+
+    private static ReplicaOptions OptionsOf(RaftNode node, FirstStart firstStart) =>
+        new() { Raft = new() { Id = node.Options.Id }, FirstStart = firstStart };
+
+    private static Task<Replica<string?>> StartAsync(RaftNode node, int group, FirstStart firstStart) =>
+        node.StartGroupAsync(new GroupId(group), OptionsOf(node, firstStart), new TextTable());
+
+    /// <summary>Writes a command, which all these replicas must apply.</summary>
+    private static async Task WriteAsync(Rig rig, params Replica<string?>[] replicas)
+    {
+        await rig.SleepAsync(TimeSpan.FromSeconds(3));
+        var leader = Assert.Single(replicas, replica => replica.Raft.Role == Role.Leader);
+        Assert.Equal(ProposalStatus.Applied, (await leader.ProposeAsync(_command)).Status);
+        await rig.UntilAsync(() => replicas.All(each => each.Applied == leader.Applied), TimeSpan.FromSeconds(1));
+    }
+
+    private static async Task<string?> ReadAsync(Rig rig, Replica<string?> replica, string key)
+    {
+        await rig.UntilAsync(() => replica.Raft.Role == Role.Leader, TimeSpan.FromSeconds(5));
+        return (await replica.QueryAsync(Encoding.UTF8.GetBytes(key))).Answer;
+    }
+
+    private sealed class OpenAccess : IClientAccess
+    {
+        public bool? Permits(string? client, KvRequest request) => true;
+
+        public bool? PermitsAdministration(string? client) => true;
+    }
+
+    private sealed class MissingFile : IStateMachine<string?>, ISnapshotCut
+    {
+        public string? Apply(LogIndex index, ReadOnlyMemory<byte> command) => null;
+
+        public string? Query(ReadOnlyMemory<byte> query) => null;
+
+        public ISnapshotCut Cut() => this;
+
+        public ISnapshotRestore BeginRestore() => SmallState.Restore(_ => throw new FileNotFoundException("no file"));
+
+        public bool WriteNext(IBufferWriter<byte> writer) => throw new FileNotFoundException("no file");
+
+        public void Dispose()
+        {
+        }
+    }
+}
