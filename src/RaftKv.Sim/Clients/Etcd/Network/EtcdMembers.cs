@@ -3,7 +3,6 @@ using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Exit;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
