@@ -1,6 +1,7 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Wire;
 
 namespace RaftKv.Etcd.Users;
@@ -60,7 +61,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
             return;
         try
         {
-            permit(AccessOfWaiting(call) ?? throw Access.Denied());
+            permit(AccessOfWaiting(call) ?? throw EtcdException.Denied());
         }
         catch (EtcdException)
         {
@@ -87,7 +88,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
             using var slice = share.BeginSlice();
             store.Turns.Add(1);
             if (!access.MayUseLease(request, id, store.StateMachine.State.Leases))
-                throw Access.Denied();
+                throw EtcdException.Denied();
         }
     }
 

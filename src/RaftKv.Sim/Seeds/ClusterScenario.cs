@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "disks", "crossed", "shards", "grown",
+        "embedded", "disks", "crossed", "shards", "grown",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -40,6 +40,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
+        { Embedded: not null } => "embedded",
         { Bottleneck: not null } => "bottleneck",
         { FixedDisks: not null } => "disks",
         { Availability: not null } => "availability",
@@ -94,6 +95,12 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
+        if (settings.Embedded is not null)
+        {
+            new EmbeddedSimulation(run, settings).Run();
+            return;
+        }
+
         if (settings.Bottleneck is not null)
         {
             var bottleneck = new BottleneckSimulation(run, settings);

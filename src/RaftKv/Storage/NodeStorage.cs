@@ -229,7 +229,7 @@ internal sealed class NodeStorage : IDisposable
         {
             return await operation();
         }
-        catch (IOException failure)
+        catch (IOException failure) when (!StateMachineFault.IsMarked(failure))
         {
             _failure ??= failure;
             throw;

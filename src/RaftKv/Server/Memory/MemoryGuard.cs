@@ -20,6 +20,7 @@ internal sealed class MemoryGuard(
     LiveSettings settings)
 {
     private readonly MemoryAccount _account = node.Memory;
+    private readonly EmbeddedShare? _embedded = EmbeddedShare.Of(options, machine, node.Memory);
     private readonly int _movableFrom = options.ValueMemory?.SmallestBytes ?? int.MaxValue;
 
     /// <summary>The memory of the decoded users. It ends with the server.</summary>
@@ -46,7 +47,12 @@ internal sealed class MemoryGuard(
 
     /// <summary>Whether the leader must compact the history, because its index has filled its part.</summary>
     public bool IsHistoryTooLarge =>
-        !machine.HistoryCounts && State.CompactableBytes > (settings.HistoryIndexShareBytes ?? EqualIndexShareBytes);
+        !machine.HistoryCounts && (_embedded is null
+            ? State.CompactableBytes > (settings.HistoryIndexShareBytes ?? EqualIndexShareBytes)
+            : Policy.LimitBytes > 0 && _embedded.IsHistoryTooLarge(Policy));
+
+    /// <summary>Whether that cannot wait for the next check, because the values of the history are in memory.</summary>
+    public bool IsCompactionUrgent => _embedded is not null && IsHistoryTooLarge;
 
     /// <summary>The memory that is left. It is negative if the store has more than its share.</summary>
     public long FreeBytes => FreeBytesIn(Policy, HasLargeShare);
@@ -105,8 +111,9 @@ internal sealed class MemoryGuard(
         && AllKeysRules.HasPart(request, TakesMemory)
         && (hasWritesInProgress || AllKeysRules.HasPart(request, MayRemoveLongValue));
 
-    private static long ShareOf(MemoryPolicy policy, bool isLarge) =>
-        isLarge ? policy.StoreBytes : policy.SmallStoreBytes;
+    private long ShareOf(MemoryPolicy policy, bool isLarge) => _embedded is null
+        ? isLarge ? policy.StoreBytes : policy.SmallStoreBytes
+        : _embedded.BytesOn(policy);
 
     /// <summary>The learner does not get this node's other shards. It adds up its own before it accepts one.</summary>
     private string? WhyTooSmallForShard(NodeRoom learner) => learner.WhyTooSmallFor(StoreSize.Of(machine)) is { } lack

@@ -12,6 +12,7 @@ namespace RaftKv.Server;
 internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed = null)
     : ISnapshotRestore, IPausingRestore
 {
+    private readonly MarkedRestore? _state = state is null ? null : new(state);
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
     private int _read;
     private Configuration? _configuration;
@@ -47,14 +48,14 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
         }
 
         if (!bytes.IsEmpty)
-            state?.Read(bytes);
+            _state?.Read(bytes);
     }
 
     public void BeginChanges()
     {
         _ = Configuration;
         (_head, _read, _configuration) = (new byte[ReplicaCut.LengthBytes], 0, null);
-        state?.BeginChanges();
+        _state?.BeginChanges();
     }
 
     public Task WaitAsync() => Pause();
@@ -62,7 +63,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     public void Complete()
     {
         _ = Configuration;
-        state?.Complete();
+        _state?.Complete();
         completed?.Invoke();
     }
 
