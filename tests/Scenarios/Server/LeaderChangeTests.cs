@@ -160,16 +160,22 @@ public sealed class LeaderChangeTests
         foreach (var first in cluster.Servers)
         {
             var options = cluster.OptionsOf(first.Replica.Raft.Id.Value).Replica;
-            options = options with { Raft = options.Raft with { ElectionPriority = first == busy ? 10 : 8 } };
             for (var group = 1; group < groups; group++)
                 servers.Add(await KvServer.StartAsync(first.Node, new GroupId(group), options, new KvOptions()));
         }
 
+        await rig.SleepAsync(_timeout * 3);
+        foreach (var leader in servers.FindAll(each => each.Replica.Raft.Role == Role.Leader && each.Node != busy.Node))
+            await leader.Replica.TransferAsync(busy.Replica.Raft.Id);
+        await rig.SleepAsync(_timeout);
+        var cores = servers.ConvertAll(server => server.Replica.Raft);
+        Assert.All(cores, raft => Assert.Equal(busy.Replica.Raft.Id, raft.Leader));
+        var elections = cores.Sum(raft => raft.ElectionsWon);
+
         await rig.SleepAsync(_timeout * 100);
 
-        var cores = servers.ConvertAll(server => server.Replica.Raft);
         Assert.Distinct(cores.Where(raft => raft.Role == Role.Leader).Select(raft => raft.Id));
-        Assert.Equal(groups + (groups - 1), cores.Sum(raft => raft.ElectionsWon));
+        Assert.Equal(elections + (groups - 1), cores.Sum(raft => raft.ElectionsWon));
     });
 
     private static void Run(Func<Rig, LabCluster, Task> test) => Rig.Run(async rig =>
