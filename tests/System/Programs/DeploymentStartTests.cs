@@ -104,6 +104,16 @@ public sealed class DeploymentStartTests(SharedWorkers workers) : IClassFixture<
         Assert.Matches("(?s)^the deployment ends.*waits for a lock: .*ALTER", ViolationOf(scheduler, reader));
     }
 
+    [PostgresFact]
+    public void A_standby_does_not_excuse_a_wait_for_an_advisory_lock_with_another_key()
+    {
+        const string Other = "SELECT pg_advisory_lock(777)";
+        var holder = SimService.Of("holder", _program).WithArguments("notes").WithEnvironment("Lock", Other);
+        var scheduler = Scheduler.WithEnvironment("Lock", Other).WithPreviousEnvironment("Lock", Lead);
+
+        Assert.Matches("(?s)^the deployment ends.*waits for a lock: .*777", ViolationOf(scheduler, holder));
+    }
+
     private static SimService Deployed(string name) =>
         SimService.Of(name, _program).WithArguments("notes").WithPrevious(_program);
 

@@ -103,9 +103,10 @@ internal sealed class PostgresControl : IDisposable
     /// <summary>Returns the processes that keep one from getting its lock.</summary>
     public HashSet<int> BlockersOf(int pid) => Pids($"SELECT unnest(pg_blocking_pids({pid}))");
 
-    /// <summary>Returns the type, the mode and the table of the lock for which a process waits.</summary>
-    public string AwaitedLockOf(int pid) => string.Concat(
-        Rows($"SELECT concat_ws(' ', locktype, mode, relation) FROM pg_locks WHERE pid = {pid} AND NOT granted"));
+    /// <summary>Returns the type, the mode and the table or key of the lock for which a process waits.</summary>
+    public string AwaitedLockOf(int pid) => string.Concat(Rows(
+        "SELECT concat_ws(' ', locktype, mode, relation, classid, objid, objsubid) FROM pg_locks "
+        + $"WHERE pid = {pid} AND NOT granted"));
 
     public void Dispose()
     {
