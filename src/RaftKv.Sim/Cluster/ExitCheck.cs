@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
@@ -40,7 +41,7 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
 
     /// <summary>A removed member delays no version of a class, and may still get the entry that begins one.</summary>
     public bool IsRemovedAndTooOld(Exception failure) =>
-        failure is IOException && failure.Message.Contains("start the newer program", StringComparison.Ordinal)
+        failure.GetBaseException() is ProgramTooOldException
         && machine.Server?.Replica.Raft is { IsRemoved: true } raft && raft.ConfigurationIndex <= raft.CommitIndex;
 
     /// <summary>Fails the run if the node goes on after the error that its disk is reporting.</summary>

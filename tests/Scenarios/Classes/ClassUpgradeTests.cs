@@ -55,7 +55,7 @@ public sealed class ClassUpgradeTests
         await lab.RestAsync();
         await lab.DeployAsync<First>(1);
         await lab.DeployAsync<Second>(1, 2, 3);
-        var refusal = await Assert.ThrowsAsync<IOException>(() => lab.DeployAsync<First>(1));
+        var refusal = await Assert.ThrowsAnyAsync<IOException>(() => lab.DeployAsync<First>(1));
         Assert.Contains("needs version 2 of First", refusal.Message, StringComparison.Ordinal);
     });
 

@@ -62,6 +62,25 @@ public sealed class HeldResourceTests
         Assert.True(lease is { IsAlive: false, Lost.IsCancellationRequested: true });
     });
 
+    [Fact]
+    public void A_lock_outlives_a_renewal_that_has_timed_out() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 1) { HasOwnHosts = true };
+        await cluster.StartAsync();
+        var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = [cluster.AddressOf(1)] };
+        using var clerk = new Clerk(rig.Platform, options with { OperationTimeout = _ttl / 20 });
+        var held = await clerk.TryLockAsync("lock", TimeSpan.Zero, _ttl);
+
+        // The first renewal begins after a third of the time.
+        rig.World.Partition([rig.Host], [cluster.HostOf(cluster.Leader)]);
+        await rig.SleepAsync(_ttl / 2);
+        rig.World.Heal();
+        await rig.SleepAsync(_ttl * 2);
+
+        Assert.False(held!.Lost.IsCancellationRequested);
+        Assert.Equal(1, cluster.Leader.StateMachine.LeaseCount);
+    });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
