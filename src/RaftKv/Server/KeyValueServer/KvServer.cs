@@ -242,11 +242,13 @@ public sealed class KvServer : IDisposable
         }
     }
 
-    /// <summary>Lets this store's users guard the node's other groups, too.</summary>
+    /// <summary>Lets this store's users guard the whole node, unless those of another store do so already.</summary>
+    /// <returns>The users that guard the node.</returns>
     internal UserRules GuardNode()
     {
+        var own = Users ?? ApplyUsers();
         Node.Clients.GuardWith(Group);
-        return (Users ?? ApplyUsers()).Rules;
+        return (Node.Clients.Guard as ClerkAccess ?? own).Rules;
     }
 
     /// <summary>Lets clients reach this store under the number of another group, too.</summary>
@@ -376,12 +378,7 @@ public sealed class KvServer : IDisposable
         var rules = new UserRules(Replica, StateMachine, ExecuteAsync, Memory.Users, Node.Platform);
         Users = new ClerkAccess(StateMachine, Replica.State, rules);
         Node.Clients.Add(Group, Users);
-        Replica.Ended += () =>
-        {
-            // Users that are in force stay so. Otherwise the end of this store would open the node's other groups.
-            if (rules.Current is not { Enabled: true })
-                Node.Clients.Remove(Group);
-        };
+        Replica.Ended += () => Node.Clients.Remove(Group);
         return Users;
     }
 

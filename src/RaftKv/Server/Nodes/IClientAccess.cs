@@ -16,6 +16,9 @@ public interface IClientAccess
     /// <summary>False while it is certain that every client may do everything.</summary>
     internal bool MayDeny => true;
 
+    /// <summary>Whether users are enabled. Until that is known, whether the server's own state has any.</summary>
+    internal bool HasUsers => true;
+
     /// <summary>
     /// Whether a client may make a request; <see langword="null"/> if this server does not know it yet.
     /// </summary>

@@ -14,8 +14,11 @@ internal sealed class NodeAccess(ClassPermissions? permissions)
     /// <summary>The permissions that the program has set.</summary>
     public IClientAccess? Own { get => permissions ?? field; set; }
 
-    /// <summary>The permissions that the program has set, or has asked for with <see cref="GuardWith"/>.</summary>
-    public IClientAccess? Chosen => Own ?? (_guard is { } group ? _stores.GetValueOrDefault(group) : null);
+    /// <summary>The users that the program has asked for with <see cref="GuardWith"/>.</summary>
+    public IClientAccess? Guard => _guard is { } group ? _stores.GetValueOrDefault(group) : null;
+
+    /// <summary>The permissions that the program has set, or has asked for.</summary>
+    public IClientAccess? Chosen => Own ?? Guard;
 
     /// <summary>The permissions in a group; <see langword="null"/>: its clients may do everything.</summary>
     public IClientAccess? Of(GroupId group)
@@ -25,15 +28,24 @@ internal sealed class NodeAccess(ClassPermissions? permissions)
         var users = _stores.GetValueOrDefault(group);
         if (users is { MayDeny: true })
             return users;
-        return _stores.GetValueOrDefault(_guard ?? GroupId.First) is { MayDeny: true } guard ? guard : users;
+        if (Guard is { MayDeny: true } guard)
+            return guard;
+        // Nobody has asked for this guard. So a first group without users and without a leader stops no other group.
+        return _stores.GetValueOrDefault(GroupId.First) is { HasUsers: true } first ? first : users;
     }
 
     /// <summary>Applies the users of a store that starts.</summary>
     public void Add(GroupId group, IClientAccess users) => _stores[group] = users;
 
-    /// <summary>Forgets the users of a store that has stopped.</summary>
-    public void Remove(GroupId group) => _stores.Remove(group);
+    /// <summary>Forgets the users of a store that has stopped, unless that would open the other groups.</summary>
+    public void Remove(GroupId group)
+    {
+        var guardsOthers = group == _guard
+            || (group == GroupId.First && _stores.GetValueOrDefault(group) is { HasUsers: true });
+        if (!guardsOthers)
+            _stores.Remove(group);
+    }
 
-    /// <summary>Lets the users of this store guard the node, instead of those of the first group.</summary>
-    public void GuardWith(GroupId group) => _guard = group;
+    /// <summary>Lets the users of this store guard the node, unless the program has chosen one before.</summary>
+    public void GuardWith(GroupId group) => _guard ??= group;
 }

@@ -15,6 +15,8 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
 
     bool IClientAccess.MayDeny => rules.Current is not { Enabled: false };
 
+    bool IClientAccess.HasUsers => rules.Current?.Enabled ?? machine.State.Store.Find(UserRules.Key) is not null;
+
     /// <inheritdoc/>
     public bool? Permits(string? client, KvRequest request)
     {

@@ -208,6 +208,35 @@ public sealed class OwnGroupTests
             Assert.All([store, side], each => Assert.True(each.Access!.Permits("guest", KvRequest.Get("key"))));
         });
 
+    [Fact]
+    public void The_first_store_whose_users_are_applied_stays_the_guard() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var first = await KvServer.StartAsync(node, GroupId.First, OptionsOf(node, Founds(1)), new KvOptions());
+        var second = await KvServer.StartAsync(node, new GroupId(1), OptionsOf(node, Founds(1)), new KvOptions());
+
+        Assert.Same(first.GuardNode(), second.GuardNode());
+        Assert.Same(first.Users, node.Access);
+    });
+
+    [Theory]
+    [InlineData(false, true)]
+    [InlineData(true, null)]
+    public void A_first_store_without_a_leader_holds_other_groups_only_if_its_users_are_applied(
+        bool areApplied, bool? isPermitted) => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var first = await KvServer.StartAsync(node, GroupId.First, OptionsOf(node, Founds(1, 2)), new KvOptions());
+        var side = await KvServer.StartAsync(node, new GroupId(1), OptionsOf(node, Founds(1)), new KvOptions());
+        if (areApplied)
+            first.GuardNode();
+        await rig.SleepAsync(TimeSpan.FromSeconds(2));
+
+        Assert.Equal(isPermitted, side.Access!.Permits("guest", KvRequest.Get("key")));
+        first.Dispose();
+        Assert.Equal(isPermitted, side.Access!.Permits("guest", KvRequest.Get("key")));
+    });
+
     private static string AddressOf(int id) => $"host:{id}";
 
     private static Configuration Members(params int[] ids) =>
