@@ -92,7 +92,8 @@ public sealed class KvServer : IDisposable
         Removal = group == GroupId.First ? new RemovalCheck(replica, channels, time) : null;
         Disk = new DiskReclaimer(replica, machine, Reads, time);
         _cleaner = new HistoryCleaner(replica, machine, Disk);
-        _tightDisk = new TightDiskCleaner(replica, machine, node.Reports.Disk, disks, _maintenance, Disk);
+        _tightDisk = new TightDiskCleaner(
+            replica, machine, node.Files.Account, node.Reports.Disk, disks, _maintenance, Disk);
 
         // The ways in: for clients, and for the replica
         var check = new CommandCheck(machine, upgrades, Settings, () => node.Access);

@@ -1,6 +1,6 @@
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
-using RaftKv.Wire;
+using RaftKv.Storage;
 
 namespace RaftKv.Server;
 
@@ -10,8 +10,8 @@ namespace RaftKv.Server;
 /// compaction drop them.
 /// </summary>
 internal sealed class TightDiskCleaner(
-    IReplicaLoop replica, KvStateMachine machine, DiskMonitor monitor, DiskGuard guard, LeaderMaintenance maintenance,
-    DiskReclaimer reclaimer) : IDisposable
+    IReplicaLoop replica, KvStateMachine machine, DiskAccount account, DiskMonitor monitor, DiskGuard guard,
+    LeaderMaintenance maintenance, DiskReclaimer reclaimer) : IDisposable
 {
     private readonly BackgroundJob _forgetting = new(replica.Background);
 
@@ -26,7 +26,7 @@ internal sealed class TightDiskCleaner(
         if (guard.LimitHistory())
             maintenance.ScheduleCheck();
         var oldestRevisionBytes = machine.SettledHistoryBytes - machine.CompactableBytes;
-        if (monitor.IsAboutToLast && oldestRevisionBytes > machine.Sizes.FewChangedBytes)
+        if (monitor.IsAboutToLast && oldestRevisionBytes > account.Balance.FloorBytes)
             _forgetting.Start(reclaimer.ForgetDeletedValuesAsync);
     }
 }
