@@ -31,8 +31,8 @@ internal sealed class ProgramProcess
 
     private readonly List<Carrier> _blocked = [];
     private readonly object?[] _statics = HookTable.NewStatics();
-    private readonly FrameworkStatics _frameworkStatics;
-    private readonly PendingLookups? _lookups = Behaviours.Current.IsolatesFramework ? new() : null;
+    private readonly FrameworkStatics _frameworkStatics = new();
+    private readonly PendingLookups _lookups = new();
     private readonly SendOrPostCallback _runItem;
     private readonly Action<object?> _runItemInside;
     private long _nextItemTicks = long.MinValue;
@@ -44,6 +44,7 @@ internal sealed class ProgramProcess
     public ProgramProcess(ProgramHost host, NodePlatform platform)
     {
         (Host, Loop, Network) = (host, (SimLoop)platform.Loop, platform.Network);
+        Build = host.Build;
         Files = new ProcessFiles(this, host.Files);
         Sockets = new ProcessSockets(this);
         Polls = new ProcessPolls(this);
@@ -52,8 +53,7 @@ internal sealed class ProgramProcess
         Console = new ProcessConsole(this);
         Signals = new ProcessSignals(this);
         Start = new StartWatch(Scheduler);
-        FailedStart = host.JudgesFailedStarts ? new FailedStart(this) : null;
-        _frameworkStatics = host.Context.SharedStatics ?? new FrameworkStatics();
+        FailedStart = host.IsClient ? null : new FailedStart(this);
         Threads = new ProcessThreads(this);
         Pool = new ProcessPool(this, RunItem);
         Initializers = new TypeInitializers(this, _statics);
@@ -83,6 +83,7 @@ internal sealed class ProgramProcess
     public static Carriers Carriers { get; } = new();
 
     public ProgramHost Host { get; }
+    public BuildAge Build { get; }
     public SimLoop Loop { get; }
     public INetwork Network { get; }
     public ProcessFiles Files { get; }
@@ -101,7 +102,7 @@ internal sealed class ProgramProcess
     public Scheduler Scheduler => Host.World.Scheduler;
 
     /// <summary>The clock by which the program's time-outs end, in ticks of 100 ns.</summary>
-    public long NowTicks => Behaviours.Current.WaitsFollowHostClock ? Clock.ElapsedTicks : Scheduler.NowTicks;
+    public long NowTicks => Clock.ElapsedTicks;
 
     /// <summary>Null in a seed without the fault <c>threads</c>.</summary>
     public Preemption? Preemption { get; }
@@ -140,9 +141,6 @@ internal sealed class ProgramProcess
 
     /// <summary>The time from the start of the world to that of the process.</summary>
     public long StartTicks { get; }
-
-    /// <summary>How often the program has read a clock since it last gave way.</summary>
-    public int ClockReadings { get; set; }
 
     /// <summary>This process's <see cref="Environment.ExitCode"/>. The runtime holds that of the current one.</summary>
     public int ExitCode => Current == this ? Environment.ExitCode : _exitCode;
@@ -202,7 +200,6 @@ internal sealed class ProgramProcess
             Fail(failure);
         }
 
-        Threads.EndWork();
         SynchronizationContext.SetSynchronizationContext(Loop);
         LockHooks.Released();
         Pool.StartQueued();
@@ -314,7 +311,7 @@ internal sealed class ProgramProcess
     /// <summary>Timers do not queue behind busy threads, which may compute until a timer cancels them.</summary>
     private void OfferItem(object? item)
     {
-        if (Behaviours.Current.LimitsPool && item?.GetType() != _timerQueue)
+        if (item?.GetType() != _timerQueue)
             Pool.RunOrQueue(item);
         else
             RunItem(item);
@@ -322,7 +319,7 @@ internal sealed class ProgramProcess
 
     private void RunItem(object? item)
     {
-        var loop = Behaviours.Current.LimitsPool ? ParallelLoop.Of(this, item) : null;
+        var loop = ParallelLoop.Of(this, item);
         if (loop?.TryBegin(item!) == false)
             return;
         Run(_runItemInside, item);
@@ -332,7 +329,6 @@ internal sealed class ProgramProcess
 
     private void MakeCurrent()
     {
-        ClockReadings = 0;
         Preemption?.BeginTurn();
         if (Current == this)
             return;
@@ -342,6 +338,6 @@ internal sealed class ProgramProcess
         HookTable.SetStatics(_statics);
         _frameworkStatics.Activate();
         Sqlite?.Activate();
-        _lookups?.Activate();
+        _lookups.Activate();
     }
 }

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Etcd.Users;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
@@ -43,6 +42,9 @@ internal sealed class SimCluster
             AddMachine();
         // A grown store needs all these, and a spare one.
         if (configuration.Operator is { Grows: true })
+            AddMachine();
+        // A further node joins an uneven one.
+        if (configuration.Operator is { IsUneven: true })
             AddMachine();
         Current.Nodes.AddRange(_machines.Take(configuration.Nodes));
         if (configuration.Operator is not null)
@@ -161,12 +163,10 @@ internal sealed class SimCluster
         machine.Host.DiskFaults.MeanLatency = _configuration.Faults.FlushLatency;
         machine.Host.DiskFaults.FollowsWindows = _configuration.HeldFileEvery > TimeSpan.Zero;
         (_turnLengths ??= new(_world)).Add(machine);
-        machine.Serving += (node, platform) =>
+        machine.Serving += (node, _) =>
         {
             if (_configuration.VariesOptions)
                 TraceOptions(node.Options);
-            if (node.Shards is null)
-                ClerkAccess.Apply(node.Server, platform);
         };
         return machine;
     }

@@ -77,6 +77,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it ends with a <see cref="Sim.Faults.CatchUpCheck"/>, if its limits allow that.</summary>
     public bool ChecksCatchUp { get; init; }
 
+    /// <summary>Whether it ends with a <see cref="Sim.Faults.RollingRestartCheck"/>, if that is possible.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ChecksRollingRestart { get; init; }
+
     /// <summary>Whether all requests have spans; see <see cref="Checks.SpanCheck"/>.</summary>
     public bool TracesRequests { get; init; }
 
@@ -124,6 +128,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>How machines come back without their directories; null: they do not.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DirectorySettings? Directories { get; init; }
+
+    /// <summary>A user's programs, which replace the cluster and its clients; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public EmbeddedSettings? Embedded { get; init; }
 
     /// <summary>What a user has done in the page of <c>play</c>, in the order of time; null: no user.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

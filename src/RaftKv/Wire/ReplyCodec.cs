@@ -225,6 +225,7 @@ internal static class ReplyCodec
         NodeMemoryBytes = server.NodeMemoryBytes,
         Groups = server.Groups.All,
         LedGroups = server.Groups.Led,
+        StepsBelowPriority = RaftOptions.HighestPriority - server.ElectionPriority,
         IsStarting = server.IsStarting,
         StartBytesRead = server.StartBytesRead,
         StartBytes = server.StartBytes,
@@ -275,6 +276,7 @@ internal static class ReplyCodec
             ShardMemoryBytes = message.ShardMemoryBytes,
             NodeMemoryBytes = message.NodeMemoryBytes,
             Groups = (message.Groups, message.LedGroups),
+            ElectionPriority = RaftOptions.HighestPriority - message.StepsBelowPriority,
             IsStarting = message.IsStarting,
             StartBytesRead = message.StartBytesRead,
             StartBytes = message.StartBytes,
@@ -333,7 +335,11 @@ internal static class ReplyCodec
         if (message.Refusal is { } refusal && Enum.IsDefined((KvReason)refusal.Reason))
             result = result with
             {
-                Refusal = new KvRefusal((KvReason)refusal.Reason, refusal.Actual, refusal.Limit),
+                Refusal = new KvRefusal((KvReason)refusal.Reason, refusal.Actual, refusal.Limit)
+                {
+                    // Only the leader of a shard knows which node is full.
+                    Explanation = (KvReason)refusal.Reason == KvReason.StoreFull ? result.Detail : null,
+                },
             };
         if (message.Refusal is null && result.Status == KvStatus.Rejected
             && OlderRefusals.Parse(message.Detail) is { } older)

@@ -58,7 +58,11 @@ internal sealed record Promise(string Name, string Explanation)
 
     public static readonly Promise Room = new(
         "a node gets no more than it can hold",
-        "A command refuses a move that would fill a node. If it is forced, the node refuses what exceeds its heap.");
+        "A shard stops growing when one of its nodes is full, and a command refuses a move that would fill a node.");
+
+    public static readonly Promise Growth = new(
+        "a shard grows while its nodes have room",
+        "The nodes exchange their limits and the sizes of their shards. A full node stops only its own shards.");
 
     public static readonly Promise LostData = new(
         "a member that has lost its data does not start",
@@ -79,6 +83,10 @@ internal sealed record Promise(string Name, string Explanation)
     public static readonly Promise LostFiles = new(
         "a node that loses its files says so",
         "It withdraws from its cluster within seconds, keeps running for a backup, and leaves its other files alone.");
+
+    public static readonly Promise Embedded = new(
+        "a node in a user's program is as safe as `serve`",
+        "It keeps acknowledged writes, applies the stored users and fits into its heap, without a host's help.");
 
     public static readonly Promise Progress = new(
         "the operator's commands succeed", "When the faults have ended, each command ends, and the cluster works.");

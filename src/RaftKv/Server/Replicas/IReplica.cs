@@ -41,6 +41,9 @@ internal interface IReplica : IDisposable
     /// <summary>Keeps the replica within the space of its disk.</summary>
     IReplicaDisk Disk { get; }
 
+    /// <summary>Whether a change of the leader would cost a follower that restarts a large snapshot.</summary>
+    bool KeepsEntriesForFollower { get; }
+
     /// <inheritdoc cref="CommitStall.Describe"/>
     string? DescribeStall(GroupId group);
 
@@ -58,6 +61,9 @@ internal interface IReplica : IDisposable
 
     /// <summary>Leaves the cluster to the other members for good, and keeps the state readable.</summary>
     void Withdraw();
+
+    /// <summary>Begins a snapshot if the log takes more than its part of the process's memory.</summary>
+    void TrimLog();
 
     /// <summary>Waits for a read barrier; see <see cref="Replica{TResult}.ReadAsync"/>.</summary>
     Task<ReadOutcome> ReadAsync(bool byLease = false);

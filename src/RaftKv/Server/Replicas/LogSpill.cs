@@ -43,6 +43,7 @@ internal sealed class LogSpill(
         try
         {
             await _deleting;
+            raft.FirstWorthKeeping = MissedEntries.FirstWorthKeeping(raft.Log, through, store, stateBytes, options);
             await DropExcessAsync(mostBytes, through);
             if (mostBytes > 0 && raft.OldestAwaited(FirstAllowed(through)) < through)
                 await WriteAsync(through, mostBytes / Files);
@@ -152,7 +153,7 @@ internal sealed class LogSpill(
     {
         var log = raft.Log;
         var recordBytes = Math.Max(Math.Min(options.Raft.MaxAppendBytes, WindowBytes), Sizes.SnapshotBlockBytes);
-        var range = _range ?? SpilledRange.Before(log);
+        var range = _range ?? SpilledRange.At(log, raft.OldestAwaited(log.BaseIndex) ?? log.BaseIndex);
         // A new leader's snapshot may replace the log meanwhile.
         while (range.LastIndex < through && range.LastIndex >= log.BaseIndex)
         {

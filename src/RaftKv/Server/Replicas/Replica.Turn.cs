@@ -18,6 +18,9 @@ public sealed partial class Replica<TResult>
 
     IReplicaDisk IReplica.Disk => Disk;
 
+    bool IReplica.KeepsEntriesForFollower => !MissedEntries.IsSnapshotCheap(_machine.StateBytes, _options)
+        && _raft.Followers.Any(each => _raft.ReliesOnThisLeader(each, _peers.WhyUnreachable(each.Id) is null));
+
     IReplicaOwner IReplicaLoop.Owner => Owner;
 
     BackgroundWork IReplicaLoop.Background => Background;
@@ -39,6 +42,13 @@ public sealed partial class Replica<TResult>
     void IReplica.Fail(Exception fault) => Fail(fault);
 
     void IReplica.Withdraw() => _inbox.Withdraw(_raft);
+
+    void IReplica.TrimLog()
+    {
+        var canCut = !_stopped && !Snapshots.IsSaving && State.IsConsistent && !Owner.IsWorkerBusy && !Owner.KeepsLog;
+        if (canCut && Applied > Snapshots.LastCut.Index && _options.DefaultLimit is { ExceedsPart: true })
+            Snapshots.TakeNow();
+    }
 
     void IReplicaLoop.ScheduleTurn() => _inbox.ScheduleTurn();
 
@@ -63,6 +73,7 @@ public sealed partial class Replica<TResult>
             _monitor.Begin();
             // Another replica may have stopped in the middle of its turn.
             _effects.Clear();
+            _raft.UnappliedBytes = State.IsRestoring ? _installer.UnreadBytes : Applier.UnappliedBytes;
             TakeInputs(now);
             Outbox.ReleaseHeldMessages();
             if (_commitNotice.Deadline <= now)
@@ -86,7 +97,7 @@ public sealed partial class Replica<TResult>
                 Disk.TurnEnded();
             if (!_stopped)
             {
-                Owner.CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
+                CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
                 _commitNotice.TurnEnded(now);
                 var deadlineOfCore = Math.Min(_raft.NextDeadline, _raft.HandOverDeadline);
                 _inbox.WakeAt(Math.Min(deadlineOfCore, _commitNotice.Deadline));
@@ -156,6 +167,12 @@ public sealed partial class Replica<TResult>
             _monitor.Measure(TurnWork.Reads);
         }
         while (!_effects.IsEmpty);
+    }
+
+    private void CountLogMemory(long bytes)
+    {
+        Owner.CountLogMemory(bytes);
+        _options.Limit?.Count(bytes);
     }
 
     private void Decide(in ProposalResult result)

@@ -12,7 +12,7 @@ namespace RaftKv.Server;
 /// </remarks>
 internal sealed class WriteAdmission(
     Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, SpaceGuard space, DiskGuard disks,
-    RefusalCounts refusals)
+    RefusalCounts refusals, ShardAdmission shard)
 {
     private readonly ResultGuard _results = new(machine, memory);
 
@@ -55,6 +55,8 @@ internal sealed class WriteAdmission(
         // A full store still accepts what adds nothing, such as a deletion.
         if (storeBytes == 0)
             return admitted;
+        if (shard.Judge(admitted) is { } verdict)
+            return verdict;
         var freeBytes = memory.FreeBytes;
         if (freeBytes > 0)
             space.NoteFreeMemory();
@@ -71,6 +73,7 @@ internal sealed class WriteAdmission(
         memory.PendingBytes += write.StoreBytes;
         _results.PendingBytes += write.ResultBytes;
         disks.Reserve(write.DiskBytes);
+        shard.Reserve(write);
     }
 
     /// <summary>Ends the reservation of a write that has its outcome.</summary>
@@ -79,10 +82,14 @@ internal sealed class WriteAdmission(
         memory.PendingBytes -= write.StoreBytes;
         _results.PendingBytes -= write.ResultBytes;
         disks.Release(write.DiskBytes);
+        shard.Release(write);
         if (memory.PendingBytes < 0 || _results.PendingBytes < 0)
             throw new InvariantViolationException(
                 "a reservation is released once", $"{memory.PendingBytes} and {_results.PendingBytes} bytes are left");
     }
+
+    /// <inheritdoc cref="ShardAdmission.Explain"/>
+    public KvResult Explain(KvRequest request, in KvResult result) => shard.Explain(request, result);
 
     private Admission Busy(RefusalCause cause, string detail) => new(null) { Busy = refusals.Busy(cause, detail) };
 }
