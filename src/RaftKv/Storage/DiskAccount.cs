@@ -33,6 +33,9 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     private (long All, long Log) _taken;
     private long _ampleBytes;
 
+    // The length of the deleted files that the last measurement may still have counted.
+    private long _freeingBytes;
+
     /// <summary>Raised when a deleted file has given its space back.</summary>
     public event Action? Freed;
 
@@ -59,7 +62,7 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     {
         get
         {
-            var files = default(DiskShare);
+            var files = new DiskShare { SpareBytes = _freeingBytes };
             foreach (var tenant in _tenants)
                 files = files.Plus(tenant.Share);
             return new DiskBalance(_freeBytes, _freeLogBytes, files, Log(), segmentBytes);
@@ -113,8 +116,7 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     {
         if (Balance.Fits(use, bytes))
             return true;
-        await Task.WhenAll(_deletions.ToArray());
-        await MeasureAsync();
+        await MeasureAfterDeletionsAsync();
         foreach (var files in Enum.GetValues<SpareFiles>().Where(files => GivesWay(files, use, bytes)))
         {
             foreach (var tenant in _tenants.OrderByDescending(SpareBytesOf).ToArray())
@@ -125,8 +127,11 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     }
 
     /// <summary>Waits for the deletion of a file, and then counts its space as free.</summary>
-    public async ValueTask FreeAsync(ValueTask deletion)
+    /// <param name="deletion">The deletion.</param>
+    /// <param name="spareBytes">The length of a file that has counted as spare. It does so until it is free.</param>
+    public async ValueTask FreeAsync(ValueTask deletion, long spareBytes = 0)
     {
+        _freeingBytes += spareBytes;
         var freed = new TaskCompletionSource();
         _deletions.Add(freed.Task);
         try
@@ -136,6 +141,7 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
         }
         finally
         {
+            _freeingBytes -= spareBytes;
             _deletions.Remove(freed.Task);
             freed.SetResult();
         }
@@ -200,8 +206,15 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
         {
             spareBefore = spareBytes;
             await tenant.GiveWayAsync(files);
-            await MeasureAsync();
+            await MeasureAfterDeletionsAsync();
         }
+    }
+
+    private async Task MeasureAfterDeletionsAsync()
+    {
+        while (IsFreeing)
+            await _deletions[0];
+        await MeasureAsync();
     }
 
     private void Take(DiskUse use, long bytes)

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Platform;
 
 namespace RaftKv.Storage;
 
@@ -41,11 +40,9 @@ internal sealed class SnapshotFiles
         MeasureChain();
     }
 
-    /// <summary>Forgets a file at once. It counts in <see cref="Bytes"/> until it is gone.</summary>
-    public async ValueTask DeleteAsync(SnapshotFile file, IDisk disk)
+    public void Remove(SnapshotFile file)
     {
         _files.Remove(file);
-        await disk.DeleteAsync(file.Name);
         Bytes -= file.Header.FileBytes;
     }
 

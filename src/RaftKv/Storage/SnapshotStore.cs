@@ -225,8 +225,9 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             await StopReceivingAsync();
         while (Obsolete() is { } obsolete)
         {
+            _files.Remove(obsolete);
             obsolete.Dispose();
-            await _account.FreeAsync(_files.DeleteAsync(obsolete, disk));
+            await _account.FreeAsync(disk.DeleteAsync(obsolete.Name), obsolete.Header.FileBytes);
         }
     }
 

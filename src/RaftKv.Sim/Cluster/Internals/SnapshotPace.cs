@@ -28,7 +28,7 @@ internal sealed class SnapshotPace(Machine machine, KvServer server)
         var replica = server.Replica;
         // A class keeps its log for a replay, and a server without its files or without room writes nothing.
         var mayWait = replica.Snapshots.IsSaving || replica.Owner.KeepsLog || replica.Raft.IsWithdrawn
-            || replica.Disk.Wait is not null;
+            || !replica.Snapshots.HasDiskForNext;
         if (mayWait || replica.Snapshots.LastCut != _lastCut)
         {
             _lastCut = replica.Snapshots.LastCut;

@@ -42,7 +42,7 @@ internal sealed class ReplicaDisk<TResult>(
 
     public bool CannotReceive => transfers.UnreceivedBytes is not null;
 
-    public bool IsReclaiming => snapshots.IsSaving || snapshots.Newest.Index > snapshots.InForce.Index || WantsSnapshot;
+    public bool IsReclaiming => snapshots.IsSaving || raft.Snapshot != snapshots.InForce || WantsSnapshot;
 
     public bool IsDispensable { get; set; }
 
@@ -52,7 +52,8 @@ internal sealed class ReplicaDisk<TResult>(
 
     private DiskAccount Account => persister.Account;
 
-    private bool MayCut => !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn && space.MayTry;
+    private bool MayCut =>
+        !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn && snapshots.HasDiskForNext;
 
     private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile);
 

@@ -102,6 +102,12 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Whether the next routine snapshot needs room only for the changes.</summary>
     public bool CanSaveChanges => machine.CanCutChanges && persister.CanExtend(_lastCut);
 
+    /// <summary>
+    /// Whether the disk lets a due snapshot begin. A tight one first needs the room of the files that the last snapshot
+    /// has replaced, and those stay until the log refers to it.
+    /// </summary>
+    public bool HasDiskForNext => space.MayTry && (raft.Snapshot == InForce || persister.Account.IsAmple);
+
     private SnapshotId AppliedId => new(replica.Applied, raft.Log.TermAt(replica.Applied));
 
     /// <summary>Notes that the leader's snapshot has replaced the state. Later snapshots build on it.</summary>
@@ -118,7 +124,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     {
         var isDue = _compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges, replica.Owner.IsMemoryShort)
             || replica.Owner.WantsSnapshot;
-        if (!isDue || IsSaving || !space.MayTry || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
+        if (!isDue || IsSaving || !HasDiskForNext || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
             return false;
         _compaction.Restart();
         _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term));
