@@ -231,7 +231,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         }
     }
 
-    /// <summary>Deletes the files that only a client, a follower or a reception needs. Those must begin again.</summary>
+    /// <summary>Deletes the files that only a client, a follower or a reception needs. Those begin again.</summary>
     public async ValueTask DeleteSpareAsync(SpareFiles files)
     {
         if (files is SpareFiles.Backups or SpareFiles.Transfers)
