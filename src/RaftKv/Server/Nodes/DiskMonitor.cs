@@ -96,10 +96,12 @@ internal sealed partial class DiskMonitor
         if (!IsKnown(surplusBytes))
             return null;
         var groups = _node.Groups.Select(group => (Id: group, Replica: _node.Find(group)!)).ToList();
-        return new DiskReport(surplusBytes, Shortage)
+        var shortage = Shortage;
+        var withSpace = groups.Where(group => Voters.LeadsWithSpace(group.Replica, shortage < DiskShortage.Recent));
+        return new DiskReport(surplusBytes, shortage)
         {
             RoomBytes = _account.Balance.RoomFor(DiskUse.Reception),
-            GroupsWithSpace = [.. groups.Where(group => Voters.LeadsWithSpace(group.Replica)).Select(each => each.Id)],
+            GroupsWithSpace = [.. withSpace.Select(group => group.Id)],
             WaitingGroups = [.. groups.Where(group => group.Replica.Disk.CannotReceive).Select(group => group.Id)],
         };
     }
@@ -125,9 +127,8 @@ internal sealed partial class DiskMonitor
         try
         {
             await _account.MeasureAsync();
-            // Scratch files and other programs do not ask the account, so they need room that is really free.
             if (!_account.IsAmple)
-                await _account.TryMakeRoomAsync(DiskUse.Snapshot, _account.Balance.UnitBytes);
+                await FreeSpaceForOthersAsync();
         }
         catch (ObjectDisposedException)
         {
@@ -141,6 +142,18 @@ internal sealed partial class DiskMonitor
     private static bool IsKnown(long bytes) => bytes < DiskBalance.Unknown / 2;
 
     private static bool IsVoter(Raft raft) => raft.Configuration.IsVoter(raft.Id);
+
+    /// <summary>Deletes spare files for users of the disk that cannot ask this account.</summary>
+    private async Task FreeSpaceForOthersAsync()
+    {
+        // Scratch files and other programs.
+        await _account.TryMakeRoomAsync(DiskUse.Snapshot, _account.Balance.UnitBytes);
+        // A follower without space may share this disk, and then needs as much as this node does.
+        var followers = Replicas.Where(replica => replica.Raft.Role == Role.Leader)
+            .SelectMany(leader => leader.Raft.Followers);
+        if (followers.Any(follower => Voters.LacksSpace(follower.Id)))
+            await _account.TryMakeRoomAsync(DiskUse.Reception, _account.Balance.NeededBytes);
+    }
 
     private DiskWait? FindWait(Func<Raft, bool> counts)
     {

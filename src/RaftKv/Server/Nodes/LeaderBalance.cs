@@ -43,6 +43,9 @@ internal sealed class LeaderBalance : IDisposable
         _timer = time.CreateTimer(_ => OnTimer(), null, _interval, Timeout.InfiniteTimeSpan);
     }
 
+    /// <summary>Says whether a replica's node would hand a leadership back, because its disk is full.</summary>
+    public Func<NodeId, bool> LacksDiskSpace { get; init; } = static _ => false;
+
     /// <summary>The most groups that a node may lead if it shall get another one from this node.</summary>
     private int MostOfSuccessor => _groups.Values.Count(replica => replica.Raft.Role == Role.Leader) - 2;
 
@@ -118,7 +121,7 @@ internal sealed class LeaderBalance : IDisposable
             let raft = entry.Value.Raft
             where raft.Role == Role.Leader && !entry.Value.IsStopped && !entry.Value.KeepsEntriesForFollower
             from follower in raft.Followers
-            where CanTakeOverAtOnce(follower, raft)
+            where CanTakeOverAtOnce(follower, raft) && !LacksDiskSpace(follower.Id)
             select new HandOver(entry.Key, entry.Value, follower.Id, _nodeOf(follower.Id));
         return possible;
     }

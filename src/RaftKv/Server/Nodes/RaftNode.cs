@@ -278,7 +278,13 @@ public sealed class RaftNode : IDisposable
             ((IReplica)replica).Gone(NodeId.None);
         Links.DialVotersIfLearner(replica.Raft);
         if (_groups.Count > 1 && _options.SpreadLeaders)
-            _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each));
+        {
+            _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each))
+            {
+                LacksDiskSpace = Reports.Disk.Voters.LacksSpace,
+            };
+        }
+
         return replica;
     }
 

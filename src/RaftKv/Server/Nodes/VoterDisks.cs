@@ -68,10 +68,13 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// <summary>The surplus that a majority of the voters has at least.</summary>
     public long SurplusOfMajority(Raft leader) => leader.Configuration.Reached(voter => SurplusOf(leader, voter));
 
+    /// <summary>Whether the node of another replica reports a shortage that it cannot end by itself.</summary>
+    public bool LacksSpace(NodeId replica) => ReportOf(replica)?.Shortage >= DiskShortage.Recent;
+
     /// <summary>Whether a replica leads a group in which a present majority has space.</summary>
-    public bool LeadsWithSpace(IReplica replica) =>
+    public bool LeadsWithSpace(IReplica replica, bool hasOwnSpace) =>
         replica is { IsStopped: false, Raft: { Role: Role.Leader } raft }
-        && IsMajority(raft, voter => IsPresent(raft, voter) && ShortageOf(raft, voter) <= DiskShortage.Reclaiming);
+        && IsMajority(raft, voter => voter == raft.Id ? hasOwnSpace : IsPresent(raft, voter) && !LacksSpace(voter));
 
     /// <summary>Does what a leader can for members without space, itself included.</summary>
     public void EndRound()
@@ -149,6 +152,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     }
 
     /// <summary>Finds the voter with the most space, if the others can go on for a while without this node.</summary>
+    /// <remarks>One that reports nothing comes last. It may run an older release, which ends on a full disk.</remarks>
     private NodeId? FindSuccessor(Raft leader)
     {
         var leastBytes = node.Files.Account.Balance.UnitBytes;
@@ -156,7 +160,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
             .Where(voter => voter != leader.Id && IsPresent(leader, voter) && SurplusOf(leader, voter) > leastBytes)
             .ToList();
         return others.Count > 0 && IsMajority(leader, others.Contains)
-            ? others.MaxBy(voter => SurplusOf(leader, voter))
+            ? others.MaxBy(voter => ReportOf(voter)?.SurplusBytes ?? 0)
             : null;
     }
 }
