@@ -105,10 +105,13 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
         return voter == leader.Id || leader.Followers.Any(each => each.Id == voter && each.AnsweredAt > heardSince);
     }
 
+    /// <summary>The surplus of a voter that is catching up says nothing about the data that it still lacks.</summary>
+    private static bool IsLevel(Raft leader, NodeId voter) => voter == leader.Id || !leader.IsReceivingSnapshot(voter);
+
     /// <summary>An absent voter may come back with space, so it makes no shortage last.</summary>
     private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest)
     {
-        if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter)))
+        if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter) && IsLevel(leader, voter)))
             return null;
         var ofMajority = leader.Configuration.Reached(
             voter => IsPresent(leader, voter) ? -(long)ShortageOf(leader, voter) : 0);
