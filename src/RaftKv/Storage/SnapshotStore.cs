@@ -225,12 +225,13 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             await StopReceivingAsync();
         while (Obsolete() is { } obsolete)
         {
+            _files.Remove(obsolete);
             obsolete.Dispose();
-            await _account.FreeAsync(_files.DeleteAsync(obsolete, disk));
+            await _account.FreeAsync(disk.DeleteAsync(obsolete.Name), obsolete.Header.FileBytes);
         }
     }
 
-    /// <summary>Deletes the files that only a client, a follower or a reception needs. Those must begin again.</summary>
+    /// <summary>Deletes the files that only a client, a follower or a reception needs. Those begin again.</summary>
     public async ValueTask DeleteSpareAsync(SpareFiles files)
     {
         if (files is SpareFiles.Backups or SpareFiles.Transfers)

@@ -68,10 +68,13 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// <summary>The surplus that a majority of the voters has at least.</summary>
     public long SurplusOfMajority(Raft leader) => leader.Configuration.Reached(voter => SurplusOf(leader, voter));
 
+    /// <summary>Whether the node of another replica reports a shortage that it cannot end by itself.</summary>
+    public bool LacksSpace(NodeId replica) => ReportOf(replica)?.Shortage >= DiskShortage.Recent;
+
     /// <summary>Whether a replica leads a group in which a present majority has space.</summary>
-    public bool LeadsWithSpace(IReplica replica) =>
+    public bool LeadsWithSpace(IReplica replica, bool hasOwnSpace) =>
         replica is { IsStopped: false, Raft: { Role: Role.Leader } raft }
-        && IsMajority(raft, voter => IsPresent(raft, voter) && ShortageOf(raft, voter) <= DiskShortage.Reclaiming);
+        && IsMajority(raft, voter => voter == raft.Id ? hasOwnSpace : IsPresent(raft, voter) && !LacksSpace(voter));
 
     /// <summary>Does what a leader can for members without space, itself included.</summary>
     public void EndRound()
@@ -102,10 +105,13 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
         return voter == leader.Id || leader.Followers.Any(each => each.Id == voter && each.AnsweredAt > heardSince);
     }
 
+    /// <summary>The surplus of a voter that is catching up says nothing about the data that it still lacks.</summary>
+    private static bool IsLevel(Raft leader, NodeId voter) => voter == leader.Id || !leader.IsReceivingSnapshot(voter);
+
     /// <summary>An absent voter may come back with space, so it makes no shortage last.</summary>
     private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest)
     {
-        if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter)))
+        if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter) && IsLevel(leader, voter)))
             return null;
         var ofMajority = leader.Configuration.Reached(
             voter => IsPresent(leader, voter) ? -(long)ShortageOf(leader, voter) : 0);
@@ -149,6 +155,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     }
 
     /// <summary>Finds the voter with the most space, if the others can go on for a while without this node.</summary>
+    /// <remarks>One that reports nothing comes last. It may run an older release, which ends on a full disk.</remarks>
     private NodeId? FindSuccessor(Raft leader)
     {
         var leastBytes = node.Files.Account.Balance.UnitBytes;
@@ -156,7 +163,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
             .Where(voter => voter != leader.Id && IsPresent(leader, voter) && SurplusOf(leader, voter) > leastBytes)
             .ToList();
         return others.Count > 0 && IsMajority(leader, others.Contains)
-            ? others.MaxBy(voter => SurplusOf(leader, voter))
+            ? others.MaxBy(voter => ReportOf(voter)?.SurplusBytes ?? 0)
             : null;
     }
 }
