@@ -83,12 +83,12 @@ public sealed class LearnerAdmissionTests
         });
 
     [Theory]
-    [InlineData(20, 15)]
+    [InlineData(20, 40)]
     [InlineData(40, 20)]
-    public void A_shard_keeps_the_large_share_that_it_uses_and_then_refuses_an_older_learner(int used, int room) =>
+    public void A_shard_keeps_the_large_share_and_refuses_an_older_learner_that_needs_two_states(int used, int room) =>
         Rig.Run(async rig =>
         {
-            const int Percent = 1 << 20;
+            const int Percent = 1 << 14;
             var cluster = new LabCluster(rig, 1)
             {
                 Configure = options => LabCluster.WithTimeout(Joining(options), Rig.Ms(300)) with
@@ -99,11 +99,13 @@ public sealed class LearnerAdmissionTests
             };
             using var leader = await KvServer.StartAsync(cluster.OptionsOf(1), cluster.PlatformOf(1));
             await rig.SleepAsync(_while);
-            leader.Node.Memory.Add(MemoryUse.Keys, used * Percent);
+            await using var clerk = cluster.NewClerk();
+            for (var key = 0; leader.Memory.ShardBytes < used * Percent; key++)
+                await clerk.PutAsync($"{key}", new string('v', Percent / 4));
 
             await leader.Replica.ChangeMembershipAsync(
                 [new(MemberChangeKind.AddLearner, _learner, cluster.AddressOf(2))], force: true);
-            Assert.InRange(leader.Memory.FreeBytes, (room - 1) * Percent, room * Percent);
+            Assert.InRange(leader.Memory.FreeBytes, (room - 2) * Percent, room * Percent);
             var older = cluster.OptionsOf(2) with { Versions = new(1, ProtocolVersions.WithAllKeys) };
             using var learner = await KvServer.StartAsync(older, cluster.PlatformOf(2));
             await rig.SleepAsync(_while);

@@ -68,19 +68,19 @@ public sealed class ShardMoveTests
             await administrator.JoinAsync([new(2, "host:2")]);
             await administrator.MoveAsync(1, [1]);
             await administrator.MoveAsync(2, hasOtherShard ? [1, 2] : [1]);
-            _founder.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
+            _second.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
 
             var moving = hasOtherShard ? administrator.MoveAsync(1, [1, 2]) : administrator.LeaveAsync([1]);
 
             await rig.UntilAsync(() => moving.IsCompleted, _timeout * 20);
             var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => moving);
-            Assert.Contains("Shard 1 stays on nodes 1. Node 2 cannot take it: it has 60 MiB", refusal.Message);
+            Assert.Contains("Shard 1 stays on nodes 1. Node 2 cannot take it: keys and short", refusal.Message);
             var map = await administrator.ReadAsync();
             Assert.Equal([1], map.Shards[0]);
             Assert.Equal([new(1, "host:1"), new ShardNode(2, "host:2")], map.Nodes);
             await rig.UntilAsync(() => _second.Shards.Count() == (hasOtherShard ? 1 : 0), _timeout * 10);
 
-            _founder.Node.Memory.Add(MemoryUse.Keys, -_secondMemory);
+            _second.Node.Memory.Add(MemoryUse.Keys, -_secondMemory);
             Assert.Equal([2], (await administrator.MoveAsync(1, [2])).Shards[0]);
         });
     }
@@ -94,7 +94,7 @@ public sealed class ShardMoveTests
             await administrator.JoinAsync([new(2, "host:2")]);
             await administrator.MoveAsync(1, [1]);
             await administrator.MoveAsync(2, [1, 2]);
-            _founder.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
+            _second.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
 
             var refused = administrator.MoveAsync(1, [1, 2]);
             var other = administrator.MoveAsync(2, [1]);
@@ -115,7 +115,7 @@ public sealed class ShardMoveTests
             await administrator.JoinAsync([new(2, "host:2")]);
             var map = await administrator.JoinAsync([new(3, "host:3")]);
             var shard = map.Shards[0].Contains(1) ? 1 : 2;
-            _founder.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
+            _second.Node.Memory.Add(MemoryUse.Keys, _secondMemory);
 
             // A departure writes two maps. On a slow link, there is time for the other move between them.
             var latency = Rig.Ms(5);
@@ -177,8 +177,8 @@ public sealed class ShardMoveTests
 
         var used = _founder.Shards.Single(shard => shard.StateMachine.KeyCount == 1);
         var empty = _founder.Shards.Single(shard => shard != used);
-        Assert.Equal(Quota, used.Limits.MaxStoreBytes);
-        Assert.Equal(Quota - used.StateMachine.MemoryBytes, empty.Limits.MaxStoreBytes);
+        var free = Quota - used.StateMachine.MemoryBytes;
+        Assert.All([used, empty], shard => Assert.Equal(free, shard.Memory.Shard!.Free(false).QuotaBytes));
     });
 
     [Theory]

@@ -49,10 +49,14 @@ internal sealed partial class MemoryWarnings(MemoryGuard memory, TimeProvider ti
             LogRefusal(log, refusal);
     }
 
-    private ServerStatus AddTo(ServerStatus status, ShardAccount shard) =>
-        shard.DescribeFullest(cost: default, memory.HoldsTwoStates) is { } node && 100 * node.Fullness >= WarningPercent
-            ? status with { Warnings = [.. status.Warnings, node.Text] }
-            : status;
+    /// <summary>Each running node's own status warns of its quota. The shard adds which of them stops it.</summary>
+    private ServerStatus AddTo(ServerStatus status, ShardAccount shard)
+    {
+        if (shard.DescribeFullest(cost: default, memory.HoldsTwoStates) is not { } node)
+            return status;
+        var isWorthWarning = node.MayRefuse || (node.IsLimitedByHeap && 100 * node.Fullness >= WarningPercent);
+        return isWorthWarning ? status with { Warnings = [.. status.Warnings, node.Text] } : status;
+    }
 
     private bool TryBeginWarning()
     {

@@ -23,6 +23,8 @@ internal readonly record struct NodeRoom(long QuotaBytes, long HeapBytes)
 
     private long StoreBytes => HoldsTwoStates ? Policy.SmallStoreBytes : Policy.StoreBytes;
 
+    private long OverdraftBytes => HoldsTwoStates ? 0 : Policy.OverdraftBytes;
+
     private MemoryPolicy Policy => new(HeapBytes);
 
     /// <summary>The limits of a node with these options.</summary>
@@ -38,10 +40,10 @@ internal readonly record struct NodeRoom(long QuotaBytes, long HeapBytes)
     public bool IsLimitedByHeap(StoreSize load) => PartOfHeap(load) >= PartOfQuota(load);
 
     /// <summary>Says why the node could run out of memory with a load; <see langword="null"/> if it holds it.</summary>
-    public string? WhyTooSmallFor(StoreSize load) => load.HeapBytes - Policy.OverdraftBytes <= StoreBytes
+    public string? WhyTooSmallFor(StoreSize load) => load.HeapBytes - OverdraftBytes <= StoreBytes
         ? null
         : $"keys and short values need {(load.HeapBytes >> 20) + 1} MiB of memory, and a heap of "
-            + $"{HeapBytes >> 20} MiB holds at most {(StoreBytes + Policy.OverdraftBytes) >> 20} MiB of them";
+            + $"{HeapBytes >> 20} MiB holds at most {(StoreBytes + OverdraftBytes) >> 20} MiB of them";
 
     /// <summary>Says how much a load takes of the limit that it reaches first.</summary>
     public string Describe(int node, StoreSize load)

@@ -11,6 +11,16 @@ namespace RaftKv.Server;
 internal readonly record struct ShardFigures(
     LogIndex Applied, StoreSize Size, long HistoryBytes, long IndexBytes, IReadOnlyList<int> Members);
 
+/// <summary>The node that is the first to stop a shard.</summary>
+/// <param name="Fullness">See <see cref="NodeRoom.FullnessWith"/>.</param>
+/// <param name="IsLimitedByHeap">Whether it reaches the limit of its heap before its quota.</param>
+/// <param name="Text">Names the node, that limit and the way out.</param>
+internal sealed record FullestNode(double Fullness, bool IsLimitedByHeap, string Text)
+{
+    /// <summary>A node's heap also has the controller, so it is full a little before its shards say so.</summary>
+    public bool MayRefuse => Fullness >= 0.95;
+}
+
 /// <summary>One shard in <see cref="ShardLoads"/>. It keeps the sums of its nodes up to date.</summary>
 internal sealed class ShardAccount(ShardLoads loads, int number)
 {
@@ -112,7 +122,7 @@ internal sealed class ShardAccount(ShardLoads loads, int number)
     /// <param name="cost">A write that the shard is to take.</param>
     /// <param name="holdsTwoStates">See <see cref="NodeRoom.HoldsTwoStates"/>.</param>
     /// <returns><see langword="null"/> if no node is known to have a limit.</returns>
-    public (double Fullness, string Text)? DescribeFullest(StoreSize cost, bool holdsTwoStates)
+    public FullestNode? DescribeFullest(StoreSize cost, bool holdsTwoStates)
     {
         var fullest = _holders.MaxBy(node => RoomOf(node, holdsTwoStates).FullnessWith(node.Size.Plus(cost)));
         if (fullest?.Room is not { HasLimit: true })
@@ -122,8 +132,10 @@ internal sealed class ShardAccount(ShardLoads loads, int number)
         var spread = room.FullnessWith(Figures.Size) >= FillsNodeAlone
             ? $"use tags outside shard {number}, which fills that node alone"
             : "add a node with `shards join`";
-        var enlarge = room.IsLimitedByHeap(load) ? "give that node more memory" : "raise its MaxStoreMegabytes";
-        return (room.FullnessWith(load), $"{room.Describe(fullest.Id, load)}; delete keys, {spread}, or {enlarge}");
+        var isLimitedByHeap = room.IsLimitedByHeap(load);
+        var enlarge = isLimitedByHeap ? "give that node more memory" : "raise its MaxStoreMegabytes";
+        var text = $"{room.Describe(fullest.Id, load)}; delete keys, {spread}, or {enlarge}";
+        return new FullestNode(room.FullnessWith(load), isLimitedByHeap, text);
     }
 
     private static NodeRoom RoomOf(NodeLoad node, bool holdsTwoStates) =>

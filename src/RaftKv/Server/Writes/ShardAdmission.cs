@@ -10,9 +10,6 @@ namespace RaftKv.Server;
 internal sealed class ShardAdmission(
     IReplica replica, KvStateMachine machine, MemoryGuard memory, SpaceGuard space, RefusalCounts refusals)
 {
-    /// <summary>The leader's heap also has the controller, so it is full a little before its shards say so.</summary>
-    private const double NearlyFull = 0.95;
-
     /// <summary>Judges a write that may enlarge the shard.</summary>
     /// <returns><see langword="null"/> if all nodes have room for it.</returns>
     public Admission? Judge(in Admission write)
@@ -55,7 +52,7 @@ internal sealed class ShardAdmission(
             return result;
         var cost = new StoreSize(KvAlarms.CostOf(request), memory.CostOf(request));
         // The leader also refuses when the history fills its own heap, which no node's keys explain.
-        if (shard.DescribeFullest(cost, memory.HoldsTwoStates) is not { Fullness: >= NearlyFull } fullest)
+        if (shard.DescribeFullest(cost, memory.HoldsTwoStates) is not { MayRefuse: true } fullest)
             return result;
         var text = $"the store is full in shard {shard.Number}: with this write, {fullest.Text}";
         return result with { Refusal = refusal with { Explanation = text } };
