@@ -147,6 +147,26 @@ tests:
           - exp_labels: { severity: warning, job: raftkv }
             exp_annotations: { summary: "Nobody has read a whole backup from any node for two days" }
 
+  - name: a disk fills, while files that the node can delete do not count
+    interval: 1m
+    input_series:
+      - { series: 'raftkv_disk_needed_bytes{job="raftkv",instance="a",disk="data"}', values: "100x30" }
+      - { series: 'raftkv_disk_free_bytes{job="raftkv",instance="a",disk="data"}', values: "90x30" }
+      - { series: 'raftkv_disk_reclaimable_bytes{job="raftkv",instance="a",disk="data"}', values: "120x10 60x9 0x9" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvDiskNearlyFull }
+      - { eval_time: 20m, alertname: RaftKvDiskFull }
+      - eval_time: 20m
+        alertname: RaftKvDiskNearlyFull
+        exp_alerts:
+          - exp_labels: { severity: warning, job: raftkv, instance: a, disk: data }
+            exp_annotations: { summary: "The data disk of a will soon be too small" }
+      - eval_time: 25m
+        alertname: RaftKvDiskFull
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv, instance: a, disk: data }
+            exp_annotations: { summary: "The data disk of a has hardly any room for more data" }
+
   - name: keys fill the memory, but long values can move to the disk
     interval: 1m
     input_series:
@@ -225,3 +245,33 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: raftkv, instance: d }
             exp_annotations: { summary: "d saw 15 changes of the leader in 15 minutes" }
+
+  - name: a second store neither hides the trouble of the first, nor gets its alerts
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raftkv",cluster="ill",instance="a"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="ill",instance="b"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="ill",instance="c"}', values: "0x70" }
+      - { series: 'up{job="raftkv",cluster="well",instance="a"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="well",instance="b"}', values: "1x70" }
+      - { series: 'up{job="raftkv",cluster="well",instance="c"}', values: "1x70" }
+      - { series: 'raftkv_shards{job="raftkv",cluster="ill",instance="a"}', values: "8x70" }
+      - { series: 'raftkv_shards{job="raftkv",cluster="well",instance="a"}', values: "8x70" }
+      - { series: 'raftkv_shards_led{job="raftkv",cluster="ill",instance="a"}', values: "4x70" }
+      - { series: 'raftkv_shards_led{job="raftkv",cluster="well",instance="a"}', values: "8x70" }
+      - { series: 'raftkv_shards_without_spare_voter{job="raftkv",cluster="ill",instance="a"}', values: "4x70" }
+      - { series: 'raftkv_shards_without_spare_voter{job="raftkv",cluster="well",instance="a"}', values: "0x70" }
+      - { series: 'etcd_server_proposals_committed_total{job="raftkv",cluster="ill",instance="a"}', values: "99999x70" }
+      - { series: 'etcd_server_proposals_committed_total{job="raftkv",cluster="well",instance="a"}', values: "5x70" }
+      - { series: 'etcd_server_proposals_applied_total{job="raftkv",cluster="well",instance="a"}', values: "5x70" }
+      - { series: 'raftkv_last_backup_timestamp_seconds{job="raftkv",cluster="ill",instance="a"}', values: "-200000x70" }
+      - { series: 'raftkv_last_backup_timestamp_seconds{job="raftkv",cluster="well",instance="a"}', values: "0x70" }
+    promql_expr_test:
+      - expr: count by (alertname, cluster) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="RaftKvNodeDown",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvMajorityInDanger",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvShardsDown",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvShardsInDanger",cluster="ill"}', value: 1 }
+          - { labels: '{alertname="RaftKvNoBackup",cluster="ill"}', value: 1 }

@@ -1,6 +1,8 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Server;
+using RaftKv.Wire;
 
 namespace RaftKv.Etcd.Users;
 
@@ -24,8 +26,10 @@ internal sealed class CallAccess(Store store, UserRules rules)
         if (call.Access is not { } access)
             return request;
         access.Require(request);
-        await RequireLeasesAsync(request, request.Leases.Distinct(), call);
-        return access.Restrict(request);
+        var restricted = access.Restrict(request);
+        if (!IsRenewalThatReplicasCheck(restricted))
+            await RequireLeasesAsync(request, request.Leases.Distinct(), call);
+        return restricted;
     }
 
     /// <summary>
@@ -57,7 +61,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
             return;
         try
         {
-            permit(AccessOfWaiting(call) ?? throw Access.Denied());
+            permit(AccessOfWaiting(call) ?? throw EtcdException.Denied());
         }
         catch (EtcdException)
         {
@@ -84,9 +88,17 @@ internal sealed class CallAccess(Store store, UserRules rules)
             using var slice = share.BeginSlice();
             store.Turns.Add(1);
             if (!access.MayUseLease(request, id, store.StateMachine.State.Leases))
-                throw Access.Denied();
+                throw EtcdException.Denied();
         }
     }
+
+    /// <summary>
+    /// A renewal must not wait for a read barrier: while the followers stall, the leader would end its lease first. The
+    /// replicas' check is enough if the command has all forbidden ranges, and the log's record binds every leader.
+    /// </summary>
+    private bool IsRenewalThatReplicasCheck(KvRequest request) =>
+        request is { Operation: KvOperation.KeepLease, Forbidden.Count: < KvLimits.HighestTransactionOperations }
+        && store.StateMachine.State.Format.Protocol >= ProtocolVersions.WithSharedRenewals;
 
     /// <summary>
     /// Finds the present permissions of a call that waits. Neither a new password nor the expiry of its token ends its

@@ -149,11 +149,14 @@ internal enum Situation
     /// <summary>A leader takes the move of a shard back, because the new node has too little memory.</summary>
     ShardMoveTakenBack,
 
-    /// <summary>A full disk ends a snapshot that was meant to free space, and the server goes on.</summary>
+    /// <summary>A full disk ends a snapshot or another growing file, and the server goes on.</summary>
     SnapshotGivenUpOnFullDisk,
 
     /// <summary>A server refuses a backup, because its disk has no room.</summary>
     BackupRefused,
+
+    /// <summary>A store has filled the disks of its members, and refuses to grow.</summary>
+    StoreFillsDisks,
 
     /// <summary>The cluster of a class grows from one server to three.</summary>
     ClassGrown,
@@ -175,6 +178,12 @@ internal enum Situation
 
     /// <summary>A leader sends entries that only its disk still has.</summary>
     SpilledEntriesSent,
+
+    /// <summary>A member of a large store restarts, and gets entries that the leader's log has dropped.</summary>
+    RestartWithoutSnapshot,
+
+    /// <summary>A leader is asked to promote a learner that restores a snapshot.</summary>
+    PromotionDuringRestore,
 
     /// <summary>A call of the etcd API loses its key while it waits for a lock or an election.</summary>
     WaiterLosesItsKey,

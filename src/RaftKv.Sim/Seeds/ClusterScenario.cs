@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "crossed", "shards", "grown",
+        "embedded", "disks", "crossed", "shards", "grown",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -40,7 +40,9 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     internal override string FocusOf(ScenarioSettings settings) => (SeedConfiguration)settings switch
     {
+        { Embedded: not null } => "embedded",
         { Bottleneck: not null } => "bottleneck",
+        { FixedDisks: not null } => "disks",
         { Availability: not null } => "availability",
         { Directories: not null } => "directories",
         { Operator: not null } => "operator",
@@ -93,11 +95,25 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
 
     protected override void Run(ScenarioRun run, SeedConfiguration settings)
     {
+        if (settings.Embedded is not null)
+        {
+            new EmbeddedSimulation(run, settings).Run();
+            return;
+        }
+
         if (settings.Bottleneck is not null)
         {
             var bottleneck = new BottleneckSimulation(run, settings);
             watch?.Invoke(run.World, bottleneck.Cluster);
             bottleneck.Run();
+            return;
+        }
+
+        if (settings.FixedDisks is not null)
+        {
+            var disks = new FixedDiskSimulation(run, settings);
+            watch?.Invoke(run.World, disks.Cluster);
+            disks.Run();
             return;
         }
 

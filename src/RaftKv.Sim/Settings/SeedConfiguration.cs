@@ -77,6 +77,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>Whether it ends with a <see cref="Sim.Faults.CatchUpCheck"/>, if its limits allow that.</summary>
     public bool ChecksCatchUp { get; init; }
 
+    /// <summary>Whether it ends with a <see cref="Sim.Faults.RollingRestartCheck"/>, if that is possible.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ChecksRollingRestart { get; init; }
+
     /// <summary>Whether all requests have spans; see <see cref="Checks.SpanCheck"/>.</summary>
     public bool TracesRequests { get; init; }
 
@@ -113,6 +117,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public BottleneckSettings? Bottleneck { get; init; }
 
+    /// <summary>The disks that never grow, and the client that fills them; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public FixedDiskSettings? FixedDisks { get; init; }
+
     /// <summary>The faults that spare a majority, and the routine work beside them; null: none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AvailabilitySettings? Availability { get; init; }
@@ -120,6 +128,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     /// <summary>How machines come back without their directories; null: they do not.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DirectorySettings? Directories { get; init; }
+
+    /// <summary>A user's programs, which replace the cluster and its clients; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public EmbeddedSettings? Embedded { get; init; }
 
     /// <summary>What a user has done in the page of <c>play</c>, in the order of time; null: no user.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]

@@ -16,6 +16,9 @@ internal static class SeedKinds
     /// <summary>One in this many seeds is offered the faults of all other kinds.</summary>
     private const int SeedsPerCrossing = 10;
 
+    /// <summary>One in this many seeds runs a user's programs instead of the kind that it has drawn.</summary>
+    private const int SeedsPerEmbedding = 25;
+
     /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
     private static readonly (int Weight, SeedKind Kind)[] _plain =
     [
@@ -27,7 +30,7 @@ internal static class SeedKinds
     private static readonly (int Weight, SeedKind Kind)[] _all =
     [
         (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (21, SeedKind.Operations), (7, SeedKind.Availability),
-        (15, SeedKind.Operator), (9, SeedKind.Directories), .. _plain,
+        (15, SeedKind.Operator), (9, SeedKind.Directories), (1, SeedKind.FixedDisks), .. _plain,
     ];
 
     /// <summary>Draws the settings of a sweep's seed.</summary>
@@ -37,10 +40,12 @@ internal static class SeedKinds
         var seed = kind switch
         {
             SeedKind.Availability => AvailabilitySettings.Draw(choose),
+            SeedKind.FixedDisks => FixedDiskSettings.Draw(choose),
             SeedKind.Bottleneck => (ChoicesOf(kind, choose) with { Kind = kind }).Draw(choose),
             _ => DrawShortages(DrawRestarts(DrawWithClients(kind, choose), choose), choose),
         };
-        return choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
+        seed = choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
+        return choose.Choose("embedded", SeedsPerEmbedding) == 0 ? EmbeddedSettings.Draw(choose) : seed;
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>

@@ -18,6 +18,12 @@ public sealed record ServerStatus(
     /// <summary>The age of the oldest write to the log that is not durable.</summary>
     public TimeSpan DiskDelay { get; init; }
 
+    /// <summary>The disk of the data directory; <see langword="null"/> if its free space is unknown.</summary>
+    internal DiskSpace? Disk { get; init; }
+
+    /// <summary>The same for the log, if it has a disk of its own.</summary>
+    internal DiskSpace? LogDisk { get; init; }
+
     /// <summary>The followers; empty if this server is not the leader.</summary>
     public IReadOnlyList<FollowerStatus> Followers { get; init; } = [];
 
@@ -38,6 +44,12 @@ public sealed record ServerStatus(
 
     /// <summary>How many groups the node runs and leads. Both are 0 if it has only one, and before 0.10.0.</summary>
     internal (int All, int Led) Groups { get; init; }
+
+    /// <summary>See <see cref="RaftOptions.ElectionPriority"/>. It is the highest before 0.11.0.</summary>
+    internal int ElectionPriority { get; init; } = RaftOptions.HighestPriority;
+
+    /// <summary>Whether a running replica has a user's own state machine. Only a store has sessions.</summary>
+    internal bool HasOwnStateMachine => Connections is not null && MaxSessions == 0;
 
     /// <summary>Whether the server is still reading its data. Until then, the rest of the status is unknown.</summary>
     public bool IsStarting { get; init; }

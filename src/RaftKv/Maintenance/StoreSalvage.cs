@@ -71,6 +71,7 @@ internal sealed class StoreSalvage
         if (!IsAlone(kept.Configuration) || !IsAlone(log.LastMembers ?? kept.Configuration))
             return null;
         StoreRecovery.RequireHost(self, kept);
+        StoreEvidence.Require(self, snapshot, log.Entries);
         return new StoreSalvage(options, disk, snapshot, log) { Kept = kept };
 
         bool IsAlone(Configuration members) => members is { IsJoint: false, Voters: [var only] } && only == self;
@@ -192,7 +193,7 @@ internal sealed class StoreSalvage
             using var files = new OpenDisk(_disk);
             using var cut = new ReplicaCut(new Configuration([self], HighestId, founding), store.Cut());
             await new SnapshotStore(files, _options.Storage, new GroupLog(GroupId.First))
-                .SaveAsync(First, cut, static () => Task.CompletedTask, isChanges: false, room: null);
+                .SaveAsync(First, cut, static () => Task.CompletedTask, isChanges: false, isOptional: false);
         }
         finally
         {

@@ -248,7 +248,7 @@ public sealed class ShardHost : IDisposable
             }
 
             if (Map is { Nodes.Count: 1 })
-                Node.ProposeIncarnationIfAlone();
+                Node.Life?.ProposeIfAlone();
             await Task.Delay(_interval, Node.Time);
         }
     }

@@ -204,6 +204,8 @@ internal static class ReplyCodec
             Servers = connections.Servers,
             BufferedBytes = connections.BufferedBytes,
         },
+        Disk = DiskSpaceCodec.ToProtocol(server.Disk),
+        LogDisk = DiskSpaceCodec.ToProtocol(server.LogDisk),
         DiskDelayMs = (long)server.DiskDelay.TotalMilliseconds,
         Followers = { server.Followers.Select(FollowerStatusCodec.ToProtocol) },
         Refused =
@@ -223,6 +225,7 @@ internal static class ReplyCodec
         NodeMemoryBytes = server.NodeMemoryBytes,
         Groups = server.Groups.All,
         LedGroups = server.Groups.Led,
+        StepsBelowPriority = RaftOptions.HighestPriority - server.ElectionPriority,
         IsStarting = server.IsStarting,
         StartBytesRead = server.StartBytesRead,
         StartBytes = server.StartBytes,
@@ -258,6 +261,8 @@ internal static class ReplyCodec
             Connections = message.Connections is not { } connections
                 ? null
                 : new ServerConnections(connections.Clients, connections.Servers, connections.BufferedBytes),
+            Disk = DiskSpaceCodec.Read(message.Disk),
+            LogDisk = DiskSpaceCodec.Read(message.LogDisk),
             DiskDelay = TimeSpan.FromMilliseconds(Math.Clamp(message.DiskDelayMs, 0, int.MaxValue)),
             Followers = [.. message.Followers.Select(FollowerStatusCodec.Read)],
             Refused =
@@ -271,6 +276,7 @@ internal static class ReplyCodec
             ShardMemoryBytes = message.ShardMemoryBytes,
             NodeMemoryBytes = message.NodeMemoryBytes,
             Groups = (message.Groups, message.LedGroups),
+            ElectionPriority = RaftOptions.HighestPriority - message.StepsBelowPriority,
             IsStarting = message.IsStarting,
             StartBytesRead = message.StartBytesRead,
             StartBytes = message.StartBytes,

@@ -9,11 +9,16 @@ namespace RaftKv.Server;
 /// </summary>
 /// <param name="state">The state machine; <see langword="null"/> to read only the configuration.</param>
 /// <param name="completed">Called when the state machine has its new state.</param>
-internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed = null) : ISnapshotRestore
+internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed = null)
+    : ISnapshotRestore, IPausingRestore
 {
+    private readonly MarkedRestore? _state = state is null ? null : new(state);
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
     private int _read;
     private Configuration? _configuration;
+
+    /// <summary>Is awaited before each chunk.</summary>
+    public Func<Task> Pause { get; init; } = static () => Task.CompletedTask;
 
     /// <summary>Whether <see cref="Configuration"/> has been read.</summary>
     public bool HasConfiguration => _configuration is not null;
@@ -21,8 +26,12 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     /// <summary>The configuration in force at the snapshot.</summary>
     public Configuration Configuration => _configuration ?? throw Malformed("ends before its configuration");
 
+    /// <summary>The bytes of the snapshot so far.</summary>
+    public long BytesRead { get; private set; }
+
     public void Read(ReadOnlySpan<byte> bytes)
     {
+        BytesRead += bytes.Length;
         while (_configuration is null)
         {
             var taken = Math.Min(bytes.Length, _head.Length - _read);
@@ -39,20 +48,22 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
         }
 
         if (!bytes.IsEmpty)
-            state?.Read(bytes);
+            _state?.Read(bytes);
     }
 
     public void BeginChanges()
     {
         _ = Configuration;
         (_head, _read, _configuration) = (new byte[ReplicaCut.LengthBytes], 0, null);
-        state?.BeginChanges();
+        _state?.BeginChanges();
     }
+
+    public Task WaitAsync() => Pause();
 
     public void Complete()
     {
         _ = Configuration;
-        state?.Complete();
+        _state?.Complete();
         completed?.Invoke();
     }
 

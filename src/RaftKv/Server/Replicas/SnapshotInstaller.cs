@@ -12,11 +12,18 @@ internal sealed class SnapshotInstaller<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister,
     ReplicaSnapshots<TResult> snapshots)
 {
+    private ReplicaRestore? _restore;
+    private long _snapshotBytes;
+
+    /// <summary>The bytes that the current restore has yet to read. It is at least 1 until the restore ends.</summary>
+    public long UnreadBytes => Math.Max(1, _snapshotBytes - (_restore?.BytesRead ?? 0));
+
     /// <summary>Begins to restore a snapshot that the core has accepted.</summary>
     public void Start(SnapshotId snapshot) => replica.Background.Run(_ => RestoreAsync(snapshot));
 
     private async Task RestoreAsync(SnapshotId snapshot)
     {
+        _snapshotBytes = snapshots.NewestBytes;
         replica.State.Enter(StateStage.Restoring);
         Moments.Reach(Moment.SnapshotRestores);
         if (replica.Owner.HoldsOneState)
@@ -25,16 +32,27 @@ internal sealed class SnapshotInstaller<TResult>(
         if (replica.IsStopped)
             return;
 
-        var restore = new ReplicaRestore(machine.BeginRestore(), () => replica.State.Enter(StateStage.Loaded));
+        var restore = new ReplicaRestore(machine.BeginRestore(), () => replica.State.Enter(StateStage.Loaded))
+        {
+            Pause = WaitForScratchAsync,
+        };
+        _restore = restore;
         await persister.RestoreSnapshotAsync(snapshot, restore);
         await snapshots.Delay();
         if (replica.IsStopped)
             return;
 
         CheckConfiguration(snapshot, restore.Configuration);
+        _restore = null;
         replica.State.Enter(StateStage.Consistent);
         snapshots.NoteInstalled(snapshot);
         replica.Restored(snapshot);
+    }
+
+    private async Task WaitForScratchAsync()
+    {
+        while (replica.Owner.IsScratchFull && !replica.IsStopped)
+            await replica.NextTurn.WaitAsync();
     }
 
     private async Task DropStateAsync()

@@ -23,12 +23,16 @@ internal sealed class NodeHealth : IDisposable
     private readonly DiskProbe _probe;
     private readonly HealthCheck _disk;
     private readonly List<(string Check, Func<string?> Fault)> _rules = [];
+    private readonly List<Func<string?>> _warnings = [];
     private Dictionary<IReplica, ReplicaHealth> _replicas = [];
 
     public NodeHealth(RaftNode node)
     {
         (_node, _probe) = (node, new DiskProbe(node.Platform.Disk));
         _disk = new HealthCheck(node.Time, "a flush has not ended", _probe.RunAsync);
+        AddWarning(() => Certificate()?.Warning(node.Time.GetUtcNow()));
+        AddWarning(() => RefusedCertificate());
+        AddWarning(() => Space.Warning);
         Add("address", () => WrongOwnAddress() ?? WrongOtherAddress());
         Add(Certificates, () => Certificate()?.Fault(node.Time.GetUtcNow()));
         Add(Ports, () => node.Rpc.Accepted.RecentRefusal is { } reason
@@ -72,16 +76,17 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
-        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).OfType<string>(),
+        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).Append(Space.Fault).OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 
     /// <summary>See <see cref="ServerStatus.Warnings"/>.</summary>
-    public IReadOnlyList<string> Warnings =>
-        [.. new[] { Certificate()?.Warning(_node.Time.GetUtcNow()), RefusedCertificate() }.OfType<string>()];
+    public IReadOnlyList<string> Warnings => [.. _warnings.Select(warning => warning()).OfType<string>()];
 
     /// <summary>Whether a group of this node has other members.</summary>
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
+
+    private DiskMonitor Space => _node.Reports.Disk;
 
     private IEnumerable<Raft> Rafts => _node.Groups.Select(group => _node.Find(group)!.Raft);
 
@@ -97,6 +102,9 @@ internal sealed class NodeHealth : IDisposable
     /// <param name="fault">Returns what is wrong and what to do; <see langword="null"/> if all is well.</param>
     public void Add(string check, Func<string?> fault) => _rules.Add((check, fault));
 
+    /// <summary>Adds a source of <see cref="Warnings"/>. It returns <see langword="null"/> if all is well.</summary>
+    public void AddWarning(Func<string?> warning) => _warnings.Add(warning);
+
     /// <summary>Checks whether the node is ready for writes. Causes come before their effects.</summary>
     public async Task<HealthReport> CheckAsync()
     {
@@ -110,7 +118,7 @@ internal sealed class NodeHealth : IDisposable
         [
             First("data", replicas.Select(replica => replica.Data)),
             .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(faults => First(faults.Key, faults)),
-            new("disk", await disk),
+            First("disk", [Space.Fault, await disk]),
             First("linearizable_read", replicas.Select(replica => replica.Read)),
             First("commit", replicas.Select(replica => replica.Commit)),
         ]);
