@@ -26,7 +26,6 @@ internal sealed class LoadExchange : IRpcService
         _calls = calls;
         _route = route;
         _exchanging = new BackgroundJob(host.Background);
-        Loads.Node(OwnId).Room = new NodeRoom(host.Options.KeyValue.Limits.MaxStoreBytes, Node.Memory.LimitBytes);
         Loads.AnnouncementDue += Start;
         if (HasReports)
             Node.Rpc.Register(route, this);
@@ -151,6 +150,7 @@ internal sealed class LoadExchange : IRpcService
     /// <returns>The shards whose states it has.</returns>
     private List<ShardAccount> MeasureShards()
     {
+        Loads.Node(OwnId).Room = new NodeRoom(_host.Options.KeyValue.Limits.MaxStoreBytes, Node.Memory.LimitBytes);
         List<ShardAccount> measured = [];
         foreach (var server in _host.Shards)
         {

@@ -1,7 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Rigs;
-using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Storage;
 using RaftKv.Wire;
