@@ -98,7 +98,8 @@ public sealed class LearnerAdmissionTests
             };
             using var leader = await KvServer.StartAsync(cluster.OptionsOf(1), cluster.PlatformOf(1));
             await rig.SleepAsync(_while);
-            await using var clerk = cluster.NewClerk();
+            await using var clerk = new Clerk(
+                rig.Platform, new() { ClusterId = leader.Node.Options.ClusterId, Endpoints = [cluster.AddressOf(1)] });
             for (var key = 0; leader.Memory.ShardBytes < used * Percent; key++)
                 await clerk.PutAsync($"{key}", new string('v', Percent / 4));
 
