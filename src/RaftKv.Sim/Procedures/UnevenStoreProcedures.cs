@@ -64,10 +64,7 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
         site.Stabilize();
         site.Say("deletes the keys of all tags");
         foreach (var shard in site.Cluster.Stores)
-        {
-            var deletion = KvRequest.DeleteRange(new KvScan { Prefix = TagOf(shard) });
-            site.Insist($"the deletion in shard {shard}", async clerk => await clerk.ExecuteAsync(deletion));
-        }
+            site.Insist($"the deletion in shard {shard}", clerk => DeleteAsync(clerk, TagOf(shard)));
 
         site.Settle();
         AwaitReports();
@@ -121,6 +118,19 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
     }
 
     private static string TagOf(int shard) => $"{{{ShardProcedures.KeyIn(shard, Shards)}}}";
+
+    /// <summary>
+    /// Deletes one key in a second step. No compaction frees the newest revision, and unlike <c>serve</c>, these
+    /// nodes cannot move its values to the disk.
+    /// </summary>
+    private static async Task DeleteAsync(Clerk clerk, string tag)
+    {
+        var keys = new KvScan { Prefix = tag };
+        var page = (await clerk.ExecuteAsync(KvRequest.Scan(keys with { Limit = 1 }))).Page!;
+        if (page.Next is { } second)
+            await clerk.ExecuteAsync(KvRequest.DeleteRange(keys with { From = second }));
+        await clerk.ExecuteAsync(KvRequest.DeleteRange(keys));
+    }
 
     /// <summary>The manual allows a few seconds until a deletion or a move counts on all nodes.</summary>
     private void AwaitReports() => site.World.Sleep(site.ElectionTimeout * 4);
