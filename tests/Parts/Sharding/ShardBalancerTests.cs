@@ -23,8 +23,10 @@ public sealed class ShardBalancerTests
                 continue;
             var former = map;
             map = isPresent ? Leave(map, id, NodeSurvey.Blank(map)) : Join(map, id, NodeSurvey.Blank(map));
-            int[] load = [.. map.Nodes.Select(node => CountOf(node.Id, map))];
-            Assert.InRange(load.Max() - load.Min(), 0, 2);
+            if (isPresent)
+                AssertNoEmptierNodeWasPassedOver(former, map);
+            else
+                Assert.All(map.Nodes, node => Assert.InRange(CountOf(node.Id, map), 0, CountOf(id, map) + 1));
             Assert.All(map.Shards, nodes => Assert.Equal(3, nodes.Distinct().Count()));
             var moves = map.Shards.Zip(former.Shards, (now, before) => now.Except(before).Count()).Sum();
             Assert.Equal(CountOf(id, isPresent ? former : map), moves);
@@ -97,6 +99,16 @@ public sealed class ShardBalancerTests
         var map = New(nodes: 3, "123", "123");
         var refusal = Assert.Throws<KvRejectedException>(() => Leave(map, 1, NodeSurvey.Blank(map)));
         Assert.Equal("Shard 1 has 3 replicas, but only 2 nodes would be left.", refusal.Message);
+    }
+
+    /// <summary>A node that has all shards of the leaver gets none, however few it has.</summary>
+    private static void AssertNoEmptierNodeWasPassedOver(ShardMap former, ShardMap map)
+    {
+        foreach (var (now, before) in map.Shards.Zip(former.Shards))
+        {
+            foreach (var other in map.Nodes.Select(node => node.Id).Except(now))
+                Assert.All(now.Except(before), node => Assert.InRange(CountOf(node, map), 0, CountOf(other, map) + 1));
+        }
     }
 
     private static ShardMap Join(ShardMap map, int id, NodeSurvey survey) =>
