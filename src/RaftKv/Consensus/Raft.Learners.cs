@@ -39,6 +39,9 @@ public sealed partial class Raft
     private string DescribeCatchUp(Progress learner)
     {
         var behind = $"{learner.Id.Name} has not caught up with the log yet";
+        // Such a learner advances for ever without arriving, so its client must give up.
+        if (learner.Snapshots.AreTooMany)
+            return $"{behind}: it needs snapshot after snapshot";
         if (learner is { State: ReplicationState.Snapshot, SnapshotProgress: { TotalBytes: > 0 } sent })
             return $"{behind}: it has received {sent.Offset / Kilobyte} of {sent.TotalBytes / Kilobyte} kB";
         if (learner.UnappliedKilobytes > 0)

@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Wire;
@@ -99,6 +100,22 @@ public sealed class RestartedMemberTests
         Assert.Equal(ProposalStatus.Busy, (await lab.PromoteAsync(learner.Raft.Id)).Status);
     });
 
+    [Fact]
+    public void A_learner_without_disk_space_gets_its_vote_when_it_has_some() => Run(async lab =>
+    {
+        var learner = lab.Cluster.Follower.Replica.Raft.Id;
+        await lab.DemoteAsync(learner);
+
+        lab.FullDisks.Add(learner);
+        await lab.Rig.SleepAsync(20 * _timeout);
+        var early = await lab.PromoteAsync(learner);
+        lab.FullDisks.Clear();
+        await lab.Rig.SleepAsync(20 * _timeout);
+
+        Assert.Contains("is too full", early.Reason, StringComparison.Ordinal);
+        Assert.Equal(ProposalStatus.Applied, (await lab.PromoteAsync(learner)).Status);
+    });
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
@@ -130,13 +147,17 @@ public sealed class RestartedMemberTests
     {
         private Clerk? _clerk;
         private int _writes;
+        private int _starts;
 
         public Rig Rig => rig;
 
-        public LabCluster Cluster { get; } = new(rig, 3)
+        public LabCluster Cluster => field ??= new(rig, 3)
         {
             Configure = options => configure(WithSmallLog(LabCluster.WithTimeout(options, _timeout))),
+            Adapt = WithFreeSpace,
         };
+
+        public HashSet<NodeId> FullDisks { get; } = [];
 
         public Replica<KvResult> Leader => Cluster.Leader.Replica;
 
@@ -207,6 +228,13 @@ public sealed class RestartedMemberTests
             Replica = options.Replica with { MaxLogBytes = LogBytes, TrailingBytes = LogBytes / 8 },
             Storage = new() { SegmentBytes = 32 << 10, SnapshotChunkBytes = 4096 },
         };
+
+        /// <summary>The nodes first start in the order of their ids. After a restart, a disk is never full.</summary>
+        private NodePlatform WithFreeSpace(NodePlatform platform)
+        {
+            var id = new NodeId(++_starts);
+            return platform with { FreeDiskBytes = () => new(FullDisks.Contains(id) ? ValueBytes : 1L << 40) };
+        }
 
         private async Task<Replica<KvResult>> StartAsync(NodeId id)
         {

@@ -254,6 +254,7 @@ public sealed class RaftNode : IDisposable
             MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
             NodesReturn = _options.NodesReturn,
             WhyUnreachable = Links.WhyUnreachable,
+            LacksDiskSpace = learner => Reports.Disk.Voters.IsTooFullForVote(group, learner),
             TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
             MayApply = entry => !isFirst || Life?.MayApply(entry) != false,
         };

@@ -65,6 +65,14 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
         return shortest is { } voter ? JudgeShortage(leader, voter) : null;
     }
 
+    /// <summary>
+    /// Whether a learner has no room for the leader's snapshot, or would stop the growth as a voter. A store that is
+    /// full on its leader, too, must still be able to replace a member.
+    /// </summary>
+    public bool IsTooFullForVote(GroupId group, NodeId learner) => ReportOf(learner) is { } report
+        && (report.WaitingGroups.Contains(group)
+            || (report.Shortage >= DiskShortage.Recent && own.Shortage == DiskShortage.None));
+
     /// <summary>The surplus that a majority of the voters has at least.</summary>
     public long SurplusOfMajority(Raft leader) => leader.Configuration.Reached(voter => SurplusOf(leader, voter));
 

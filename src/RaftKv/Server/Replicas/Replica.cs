@@ -295,6 +295,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (HasStopped())
             return Stopped<Configuration>();
+        if (!force && _raft.Role == Role.Leader && WhyPromotionWaits(changes) is { } reason)
+            return new ProposalOutcome<Configuration>(ProposalStatus.Busy, null, _raft.Leader, reason);
         var number = _pending.Register(out var pending);
         Moments.Reach(Moment.MembersChange);
         var disconnected = _raft.Followers.Select(each => each.Id).Where(id => _peers.WhyUnreachable(id) is not null);
@@ -350,6 +352,12 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _stopped || _platform.Loop.IsCurrent
             ? _stopped
             : throw new InvalidOperationException("Use a replica on its own loop only: post the call there.");
+
+    private string? WhyPromotionWaits(IReadOnlyList<MemberChange> changes) => changes
+        .Where(change => change.Kind == MemberChangeKind.Promote && !_raft.Configuration.IsVoter(change.Id))
+        .Where(change => _peers.LacksDiskSpace(change.Id))
+        .Select(change => $"the disk of {change.Id.Name} is too full for the store; enlarge it, or free some space")
+        .FirstOrDefault();
 
     private ProposalOutcome<T> Stopped<T>() => new(ProposalStatus.NotLeader, default, NodeId.None, _fault);
 

@@ -15,6 +15,9 @@ internal sealed record ReplicaPeers(SendToPeer Send)
     /// <summary>Says why no message reaches a peer; <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; init; } = static _ => null;
 
+    /// <summary>Says whether a learner's disk is too full for a vote.</summary>
+    public Func<NodeId, bool> LacksDiskSpace { get; init; } = static _ => false;
+
     /// <summary>Says whether a follower queues chunks. Releases before 0.4.0 drop them while they store one.</summary>
     public Func<NodeId, bool> TakesWindow { get; init; } = static _ => false;
 
