@@ -45,7 +45,9 @@ public sealed class MembershipScenarios
         for (var beat = 0; beat < 10; beat++)
             cluster.Heartbeat(1);
         Assert.Null(cluster.Change(1, (Demote, 4)));
-        Assert.Equal("node 4 has not caught up with the log yet", cluster.Change(1, (Promote, 4)));
+        Assert.Equal(
+            $"node 4 has not caught up with the log yet: it has the entries up to {cluster[4].Raft.LastIndex}",
+            cluster.Change(1, (Promote, 4)));
     }
 
     /// <summary>The bug of raft-dev, July 2015.</summary>
