@@ -18,7 +18,13 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
 
     private const int RoundsBetweenHandOvers = 3;
 
+    /// <summary>A follower that answers for so many rounds without a report will send none.</summary>
+    private const int RoundsForFirstReport = 3;
+
     private int _roundsUntilHandOver;
+
+    /// <summary>The rounds for which each follower has answered without a report.</summary>
+    private Dictionary<NodeId, int> _unreportedRounds = [];
 
     /// <summary>The bytes of all writes that this node has admitted.</summary>
     private long _admittedBytes;
@@ -88,6 +94,8 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     public void EndRound()
     {
         FollowLeaders();
+        if (!node.Files.Account.IsAmple)
+            CountUnreportedRounds();
         _roundsUntilHandOver = Math.Max(0, _roundsUntilHandOver - 1);
         var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
         foreach (var group in node.Groups)
@@ -138,12 +146,38 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     {
         if (voter != leader.Id)
         {
-            return node.Reports.Of(node.Options.NodeOf(voter)) is not { } received
-                || Covers(received.Report.SurplusBytes, received.EndedBytes);
+            return node.Reports.Of(node.Options.NodeOf(voter)) is { } received
+                ? Covers(received.Report.SurplusBytes, received.EndedBytes)
+                : SeemsToHaveSpace(voter);
         }
 
         var isAmple = node.Files.Account.IsAmple && node.Reports.Reported is null or DiskShortage.None;
         return isAmple || Covers(own.SurplusBytes, EndedBytes);
+    }
+
+    /// <summary>
+    /// A new leader has no report of its followers yet. Until those come, it assumes that a follower has a disk like
+    /// its own, with more log on it.
+    /// </summary>
+    private bool SeemsToHaveSpace(NodeId voter)
+    {
+        var account = node.Files.Account;
+        if (account.IsAmple || _unreportedRounds.GetValueOrDefault(node.Options.NodeOf(voter)) >= RoundsForFirstReport)
+            return true;
+        var balance = account.Balance;
+        return Covers(own.SurplusBytes - balance.ReserveBytes - balance.MarginBytes, EndedBytes);
+    }
+
+    private void CountUnreportedRounds()
+    {
+        var unreported =
+            from replica in node.Replicas
+            where !replica.IsStopped && replica.Raft.Role == Role.Leader
+            from follower in replica.Raft.Followers
+            where ReportOf(follower.Id) is null && IsPresent(replica.Raft, follower.Id)
+            select node.Options.NodeOf(follower.Id);
+        _unreportedRounds = unreported.Distinct()
+            .ToDictionary(each => each, each => _unreportedRounds.GetValueOrDefault(each) + 1);
     }
 
     /// <summary>Whether a surplus is left after the writes that were admitted since it was measured.</summary>
