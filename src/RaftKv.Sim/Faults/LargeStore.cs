@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
@@ -13,6 +14,7 @@ namespace RaftKv.Sim.Faults;
 /// Turns a group of a cluster at rest into a store that is far larger than the memory of its log, with a client that
 /// overwrites its values. With shards, it is the first of them.
 /// </summary>
+[SuppressMessage("Design", "CA1001", Justification = "The Clerk ends with its simulated host.")]
 internal sealed class LargeStore(
     SimWorld world, SimCluster cluster, SeedConfiguration configuration, IWorkload workload)
 {

@@ -20,7 +20,9 @@ public sealed class HistoryRetentionTests
         var put = KvRequest.Put("key", KvCommands.Bytes("value"));
         var visible = rig.Execute(put).Revision;
         var machine = rig.InMemory;
-        var retention = new HistoryRetention(options, machine, memory: null!, new LiveSettings(options.Limits), _time);
+        var settings = new LiveSettings(options.Limits);
+        var disks = new DiskGuard(raft: null!, machine, voters: null!, account: null!, settings);
+        var retention = new HistoryRetention(options, machine, memory: null!, disks, settings, _time);
         var next = KvCommandCodec.Encode(rig.Own(KvCommands.Of(put, number: 100, first: 100)));
         IAppliesInSlices<KvResult> slices = machine;
         machine.ShowChanges = unseen => unseen;

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Scenarios.Maintenance;
 using RaftKv.Sharding;

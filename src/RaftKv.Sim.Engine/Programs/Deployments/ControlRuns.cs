@@ -49,7 +49,7 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
         while (true)
         {
             var result = RunOnce(request);
-            var found = WaitsOfStandbys(result, options);
+            IReadOnlyList<string>? found = WaitsOfStandbys(result, options);
             if (found is null && result.FailedSymptom is { } kind)
                 found = ControlWith(kind, options, request.Seed);
             if (found is null)
@@ -60,7 +60,7 @@ internal sealed class ControlRuns(Func<WorkerRequest, SeedResult> run)
     }
 
     /// <summary>Returns the waits of a run that the previous build never gets past, either; null: none.</summary>
-    private IReadOnlyList<string>? WaitsOfStandbys(SeedResult result, ProgramOptions options)
+    private List<string>? WaitsOfStandbys(SeedResult result, ProgramOptions options)
     {
         List<string> usual = [.. result.UnexplainedWaits.Where(IsUsual)];
         return usual.Count > 0 ? usual : null;

@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 

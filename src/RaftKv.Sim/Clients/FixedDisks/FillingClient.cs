@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Cluster;
@@ -7,6 +8,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Clients;
 
 /// <summary>A Clerk whose calls wait for their answers, and the keys that the store must have after them.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The Clerk ends with its simulated host.")]
 internal sealed class FillingClient
 {
     private readonly SimWorld _world;
@@ -75,10 +77,19 @@ internal sealed class FillingClient
     private KvResult[] Execute(string what, params KvRequest[] requests)
     {
         Task<KvResult[]>? running = null;
-        _host.Post(() => running = Task.WhenAll(requests.Select(ExecuteAsync).ToArray()));
+        _host.Post(() => running = ExecuteAllAsync(requests));
         _world.Await(what, () => running is { IsCompleted: true });
         Calls += requests.Length;
         return running!.GetAwaiter().GetResult();
+    }
+
+    private async Task<KvResult[]> ExecuteAllAsync(KvRequest[] requests)
+    {
+        var calls = Array.ConvertAll(requests, ExecuteAsync);
+        List<KvResult> results = [];
+        foreach (var call in calls)
+            results.Add(await call);
+        return [.. results];
     }
 
     private async Task<KvResult> ExecuteAsync(KvRequest request)

@@ -30,7 +30,7 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         other is not null && (Reason, Actual, Limit) == (other.Reason, other.Actual, other.Limit);
 
     /// <inheritdoc/>
-    public override int GetHashCode() => (int)Reason ^ Actual.GetHashCode() ^ Limit.GetHashCode();
+    public override int GetHashCode() => (int)Reason;
 
     /// <inheritdoc/>
     public override string ToString() => Explanation ?? Reason switch

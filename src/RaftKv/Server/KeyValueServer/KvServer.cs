@@ -4,7 +4,6 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
-using RaftKv.Server;
 using RaftKv.Wire;
 
 namespace RaftKv.Server;

@@ -4,7 +4,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
-using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
@@ -244,8 +243,8 @@ public sealed class OwnGroupTests
 
     private static FirstStart Founds(params int[] ids) => FirstStart.Founds(Members(ids));
 
-    private static IDisk DiskOf(Rig rig, string name) =>
-        new Subdirectory(rig.Platform.Disk, name, () => Task.CompletedTask);
+    private static Subdirectory DiskOf(Rig rig, string name) =>
+        new(rig.Platform.Disk, name, () => Task.CompletedTask);
 
     private static RaftNode NewNode(Rig rig, int id) => new(
         new() { ClusterId = SimCluster.ClusterId, Id = new NodeId(id), Address = AddressOf(id), Storage = _storage },
