@@ -39,6 +39,9 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     /// <summary>Raised when a deleted file has given its space back.</summary>
     public event Action? Freed;
 
+    /// <summary>Raised when something has happened that the next round must look at.</summary>
+    public event Action? RoundRequested;
+
     /// <summary>Whether the account belongs to a node, which survives a full disk.</summary>
     public bool IsOfNode => platform is not null;
 
@@ -169,10 +172,14 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     /// <summary>Lets the log wait until it is worth trying again.</summary>
     public async Task WaitForRoundAsync()
     {
+        RequestRound();
         if (!_isClosed)
             await (_nextRound ??= new TaskCompletionSource()).Task;
         ObjectDisposedException.ThrowIf(_isClosed, this);
     }
+
+    /// <summary>Wakes a node that has paused its rounds.</summary>
+    public void RequestRound() => RoundRequested?.Invoke();
 
     /// <summary>Lets a waiting log try again.</summary>
     public void EndRound()
@@ -219,6 +226,7 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
 
     private void Take(DiskUse use, long bytes)
     {
+        RequestRound();
         _taken.All += bytes;
         if (use == DiskUse.Log && _freeLogBytes is not null)
             _freeLogBytes -= bytes;

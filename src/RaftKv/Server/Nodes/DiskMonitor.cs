@@ -71,6 +71,10 @@ internal sealed partial class DiskMonitor
     /// <summary>Says what lacks space although the node is ready; <see langword="null"/> if nothing does.</summary>
     public string? Warning => Fault is null ? Problem : null;
 
+    /// <summary>Whether a round has anything to do. A lone node without a known disk seldom has.</summary>
+    public bool NeedsRounds => (Data ?? Log) is not null || _isMeasuring || _logged is not null || _account.IsLogWaiting
+        || Replicas.Any(replica => replica.Disk.NeedsRounds) || IsReclaiming;
+
     private string? Problem => Explain(FindWait(static _ => true)) ?? (_isLasting ? NoRoomToGrow : null);
 
     private IEnumerable<IReplica> Replicas => _node.Replicas.Where(replica => !replica.IsStopped);

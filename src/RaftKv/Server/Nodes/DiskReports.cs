@@ -17,6 +17,8 @@ internal sealed class DiskReports(RaftNode node) : IRpcService, IDisposable
     private readonly Dictionary<NodeId, ReceivedReport> _received = [];
     private TimeSpan _interval;
     private ITimer? _timer;
+    private bool _isRequested = true;
+    private bool _isPaused;
     private bool _isDisposed;
 
     /// <summary>Watches the disk.</summary>
@@ -33,6 +35,7 @@ internal sealed class DiskReports(RaftNode node) : IRpcService, IDisposable
         _interval = electionTimeout;
         _timer = node.Time.CreateIdleTimer(RunRound);
         _timer.FireIn(_interval);
+        node.Files.Account.RoundRequested += OnRoundRequested;
         Disk.Start();
     }
 
@@ -80,8 +83,21 @@ internal sealed class DiskReports(RaftNode node) : IRpcService, IDisposable
             _received.Remove(other);
     }
 
+    private void OnRoundRequested()
+    {
+        _isRequested = true;
+        if (_isPaused && !_isDisposed)
+            _timer!.FireIn(_interval);
+        _isPaused = false;
+    }
+
     private void RunRound()
     {
+        // An idle store in a test skips months of its time, so it must not poll.
+        _isPaused = !_isRequested && !Disk.NeedsRounds;
+        if (_isPaused)
+            return;
+        _isRequested = false;
         _timer!.FireIn(_interval);
         Disk.RunRound();
     }

@@ -14,6 +14,9 @@ internal interface IReplicaDisk
     /// <summary>Whether the replica is about to free space by a snapshot.</summary>
     bool IsReclaiming { get; }
 
+    /// <summary>Whether the replica has something to try again, or has peers whose reports it may need.</summary>
+    bool NeedsRounds { get; }
+
     /// <summary>Whether the leader has said that a majority has the space to go on.</summary>
     bool IsDispensable { get; set; }
 

@@ -44,6 +44,8 @@ internal sealed class ReplicaDisk<TResult>(
 
     public bool IsReclaiming => snapshots.IsSaving || raft.Snapshot != snapshots.InForce || WantsSnapshot;
 
+    public bool NeedsRounds => raft.Configuration.Members.Count > 1 || space.IsOverdue || Wait is not null;
+
     public bool IsDispensable { get; set; }
 
     /// <summary>Whether a leader must accept no command. It stops before its followers, like for memory.</summary>
@@ -80,6 +82,8 @@ internal sealed class ReplicaDisk<TResult>(
     /// <summary>Begins a snapshot that has found no room before, or that frees space.</summary>
     public void TurnEnded()
     {
+        if (NeedsRounds)
+            Account.RequestRound();
         if (!WantsSnapshot)
             return;
         _lastEarlyCut = replica.Applied;
