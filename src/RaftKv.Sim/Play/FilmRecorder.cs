@@ -37,6 +37,8 @@ internal sealed class FilmRecorder
     /// <exception cref="InvalidDataException">Its settings describe no cluster, or it is too large.</exception>
     public static Film Record(Schedule schedule)
     {
+        if (schedule.Configuration.Embedded is not null)
+            throw new InvalidDataException("This run has a user's programs, which the page cannot show. Use replay.");
         FilmRecorder? recorder = null;
         var watched = new ClusterScenario(
             watch: (world, cluster) => recorder = new FilmRecorder(world, cluster, schedule));

@@ -150,17 +150,14 @@ internal sealed class ServerCamera
 
     private List<string> KeysOf(KvServer server)
     {
-        // Values may be on the disk. A fault that waits for the next read is meant for the server.
-        var faults = _machine.Host.DiskFaults;
-        var nextReadFails = faults.NextReadFails;
-        faults.NextReadFails = false;
-        var keys = server.StateMachine.State.Store.Inspect().Where(entry => !entry.Key.IsInternal)
-            .Take(ShownKeys + 1).Select(TextOf).ToList();
-        faults.NextReadFails = nextReadFails;
-        return keys;
+        // A read of the disk counts as work of the server, so it would change the run.
+        var mayBeOnDisk = _machine.Node?.Options.KeyValue.ValueMemory is not null;
+        var entries = server.StateMachine.State.Store.Inspect().Where(entry => !entry.Key.IsInternal);
+        return [.. entries.Take(ShownKeys + 1).Select(TextOf)];
 
-        static string TextOf(KvEntry entry, int position) =>
-            position < ShownKeys ? EntryText.Assignment(entry.Key, entry.LiveItem.Value) : "…";
+        string TextOf(KvEntry entry, int position) => position < ShownKeys
+            ? EntryText.Assignment(entry.Key, mayBeOnDisk ? "..."u8.ToArray() : entry.LiveItem.Value)
+            : "…";
     }
 
     /// <summary>The numbers that change whenever a frame does. They are cheaper to compare than a frame.</summary>

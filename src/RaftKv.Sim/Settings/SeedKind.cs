@@ -10,6 +10,7 @@ internal enum SeedKind
     Availability,
     Directories,
     FixedDisks,
+    Embedded,
 
     // The other kinds have Clerks with the plain mix, or a replicated class.
     General,

@@ -16,9 +16,6 @@ internal static class SeedKinds
     /// <summary>One in this many seeds is offered the faults of all other kinds.</summary>
     private const int SeedsPerCrossing = 10;
 
-    /// <summary>One in this many seeds runs a user's programs instead of the kind that it has drawn.</summary>
-    private const int SeedsPerEmbedding = 25;
-
     /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
     private static readonly (int Weight, SeedKind Kind)[] _plain =
     [
@@ -29,14 +26,17 @@ internal static class SeedKinds
 
     private static readonly (int Weight, SeedKind Kind)[] _all =
     [
-        (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (21, SeedKind.Operations), (7, SeedKind.Availability),
-        (15, SeedKind.Operator), (9, SeedKind.Directories), (1, SeedKind.FixedDisks), .. _plain,
+        (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (18, SeedKind.Operations), (4, SeedKind.Embedded),
+        (6, SeedKind.Availability), (15, SeedKind.Operator), (9, SeedKind.Directories), (1, SeedKind.FixedDisks),
+        .. _plain,
     ];
 
     /// <summary>Draws the settings of a sweep's seed.</summary>
     public static SeedConfiguration Draw(IDecisions choose)
     {
         var kind = Weighted(choose, "kind", _all);
+        if (kind == SeedKind.Embedded)
+            return EmbeddedSettings.Draw(choose);
         var seed = kind switch
         {
             SeedKind.Availability => AvailabilitySettings.Draw(choose),
@@ -44,8 +44,7 @@ internal static class SeedKinds
             SeedKind.Bottleneck => (ChoicesOf(kind, choose) with { Kind = kind }).Draw(choose),
             _ => DrawShortages(DrawRestarts(DrawWithClients(kind, choose), choose), choose),
         };
-        seed = choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
-        return choose.Choose("embedded", SeedsPerEmbedding) == 0 ? EmbeddedSettings.Draw(choose) : seed;
+        return choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>

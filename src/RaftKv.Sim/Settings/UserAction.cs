@@ -76,6 +76,7 @@ internal sealed record UserAction
     public static string? WhyWatchOnly(SeedConfiguration run) => run switch
     {
         { Operator: not null } => "An operator works in this run, and its checks allow no other faults.",
+        { Embedded: not null } or { FixedDisks: not null } => "This run follows a script with its own faults.",
         { Operations.IsFaultFree: true } => "This run checks deadlines that hold only without faults.",
         { Availability: not null } or { ClusterFaults.RefusesConnections: true } =>
             "This run checks deadlines that hold only with its own faults.",

@@ -3,7 +3,7 @@ using static RaftKv.Sim.Settings.FixedDiskSettings;
 
 namespace RaftKv.Sim.Clients;
 
-/// <summary>The figures that an operator takes from the manual's page on sizing. The product has none of them.</summary>
+/// <summary>The figures that an operator takes from the page on sizing. The product has none of them.</summary>
 internal sealed class ManualsDisks(SeedConfiguration configuration)
 {
     /// <summary>What the quota counts for a key of 5 bytes.</summary>

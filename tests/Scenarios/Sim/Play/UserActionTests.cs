@@ -19,7 +19,8 @@ public sealed class UserActionTests
     [Fact]
     public void A_film_changes_no_run()
     {
-        foreach (var schedule in Enumerable.Range(1, 5).Select(seed => Schedule.Of((ulong)seed)))
+        var schedules = Enumerable.Range(1, 5).Select(seed => Schedule.Of((ulong)seed));
+        foreach (var schedule in schedules.Where(each => each.Configuration.Embedded is null))
             Assert.Equal(schedule.Run().TraceHash, FilmRecorder.Record(schedule).Result.TraceHash);
     }
 
