@@ -14,7 +14,7 @@ internal sealed class FreeSpace(string directory)
     private const string UserMap = "/proc/self/uid_map";
 
     /// <summary>Is set to 1 for a file system that grows on demand, and reports less space than it can give.</summary>
-    private const string IgnoreVariable = "RAFTKV_IGNORE_FREE_SPACE";
+    public const string IgnoreVariable = "RAFTKV_IGNORE_FREE_SPACE";
 
     private readonly bool _isIgnored = Environment.GetEnvironmentVariable(IgnoreVariable) == "1";
     private bool? _mayUseReserve;

@@ -58,7 +58,7 @@ public sealed class ShardHost : IDisposable
         Calls = new ShardCalls(this, _clerk, _calls);
         _askingForMap = new BackgroundJob(Background);
         _exchange = new LoadExchange(this, _calls, new Route(ServiceId.ShardLoads, controller.Group));
-        _limits = new StoredLimits(controller, Loads, Calls, Background);
+        _limits = new StoredLimits(controller.Replica.Raft, controller.StateMachine, Loads, Calls, Background);
         var newsRoute = new Route(ServiceId.ControllerMembers, controller.Group);
         _news = new ControllerNews(Node, controller.Replica.Raft, newsRoute, _calls);
         Node.Rpc.Register(newsRoute, _news);

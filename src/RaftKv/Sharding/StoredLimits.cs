@@ -11,7 +11,8 @@ namespace RaftKv.Sharding;
 /// Keeps the limits of all nodes in the controller. After a power cut, nobody else knows those of a node that has not
 /// come back.
 /// </summary>
-internal sealed class StoredLimits(KvServer controller, ShardLoads loads, ShardCalls calls, BackgroundWork background)
+internal sealed class StoredLimits(
+    Raft raft, KvStateMachine controller, ShardLoads loads, ShardCalls calls, BackgroundWork background)
 {
     private readonly BackgroundJob _storing = new(background);
 
@@ -28,7 +29,7 @@ internal sealed class StoredLimits(KvServer controller, ShardLoads loads, ShardC
     /// <summary>Stores the known limits if they have changed, and if this node leads the controller.</summary>
     public void Write()
     {
-        if (controller.Replica.Raft.Role != Role.Leader || !loads.Nodes.Any(node => node.Room is { HasLimit: true }))
+        if (raft.Role != Role.Leader || !loads.Nodes.Any(node => node.Room is { HasLimit: true }))
             return;
         var stored = ReadBytes();
         var known = LoadReports.Create(loads, shards: []).Encode();
@@ -36,7 +37,7 @@ internal sealed class StoredLimits(KvServer controller, ShardLoads loads, ShardC
             _storing.Start(_ => SwapAsync(stored, known));
     }
 
-    private ReadOnlyMemory<byte>? ReadBytes() => controller.StateMachine.Read(Key);
+    private ReadOnlyMemory<byte>? ReadBytes() => controller.Read(Key);
 
     /// <summary>A new leader may not have applied the last limits yet, so it replaces only what it has read.</summary>
     private async Task SwapAsync(ReadOnlyMemory<byte>? stored, byte[] known)

@@ -57,7 +57,7 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version whose learners say what they have yet to apply. The log does not record it.</summary>
     public const int WithApplyBacklog = 10;
 
-    /// <summary>The first version whose nodes exchange a <see cref="DiskReport"/>. The log does not record it.</summary>
+    /// <summary>The first version with a <see cref="DiskReport"/>. The log does not record it.</summary>
     public const int WithReports = 10;
 
     /// <summary>The versions that this code supports.</summary>

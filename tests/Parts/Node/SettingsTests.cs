@@ -113,6 +113,16 @@ public sealed class SettingsTests : IDisposable
         Assert.Contains("\"CertFile\": \"b\"", $"{output}");
     }
 
+    [Fact]
+    public async Task The_variable_for_elastic_volumes_gets_no_warning()
+    {
+        using var environment = new EnvironmentVariables(("RAFTKV_IGNORE_FREE_SPACE", "1"));
+        using StringWriter output = new(), error = new();
+        string[] arguments = ["serve", "--config", Write(Plain), "--print-config"];
+        Assert.Equal(ExitCode.Good, await NodeCommandLine.RunAsync(arguments, output, error));
+        Assert.DoesNotContain("is not a variable", $"{error}");
+    }
+
     private string Write(string text, Encoding? encoding = null)
     {
         var file = _directory.File("node.json");

@@ -70,7 +70,7 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
         foreach (var id in ids)
         {
             await Cluster.StopAsync(id);
-            await Cluster.StartAsync(id);
+            await StartAsync(id, FirstStart.Refused);
             await RestAsync();
         }
     }
@@ -78,11 +78,7 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
     /// <summary>Adds a learner without data, which has the code that was deployed last.</summary>
     public async Task JoinAsync(int id)
     {
-        var configure = Cluster.Configure;
-        Cluster.Configure = options =>
-            configure(options with { Replica = options.Replica with { FirstStart = FirstStart.Joins } });
-        await Cluster.StartAsync(id);
-        Cluster.Configure = configure;
+        await StartAsync(id, FirstStart.Joins);
         await Cluster.Leader.Replica.ChangeMembershipAsync(
             [new MemberChange(MemberChangeKind.AddLearner, new NodeId(id), Cluster.AddressOf(id))]);
         await RestAsync();
@@ -97,6 +93,21 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
 
     /// <summary>Waits until the leader has asked the members, and all have compared their states.</summary>
     public Task RestAsync() => rig.SleepAsync(LabCluster.ElectionTimeout * 5);
+
+    private async Task StartAsync(int id, FirstStart start)
+    {
+        var configure = Cluster.Configure;
+        Cluster.Configure = options =>
+            configure(options with { Replica = options.Replica with { FirstStart = start } });
+        try
+        {
+            await Cluster.StartAsync(id);
+        }
+        finally
+        {
+            Cluster.Configure = configure;
+        }
+    }
 
     private void Install<T>() => Cluster.Configure = options => options with
     {

@@ -1,4 +1,5 @@
 using System.Collections;
+using RaftKv.Hosting.Disk;
 
 namespace RaftKv.Node.Startup;
 
@@ -77,7 +78,7 @@ internal static class Variables
     public static IEnumerable<string> Warnings() =>
         from variable in All()
         let name = Parts(variable.Name)[0]
-        where OptionOf(name) is null
+        where OptionOf(name) is null && variable.Name != FreeSpace.IgnoreVariable
         select $"{variable.Name} is not a variable of this program."
             + (Suggest(name) is { } similar ? $" Did you mean {similar}?" : "");
 

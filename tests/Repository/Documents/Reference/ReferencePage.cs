@@ -29,6 +29,7 @@ internal static partial class ReferencePage
         ["OTEL_TRACES_SAMPLER"] = "[Which requests are traced](../operate/traces.md#trace-only-some-requests).",
         ["OTEL_TRACES_SAMPLER_ARG"] = "The share of the requests for a sampler with a ratio, from 0 to 1.",
         ["OTEL_TRACES_EXPORTER"] = "No traces are sent if it is set and does not name `otlp`.",
+        ["RAFTKV_IGNORE_FREE_SPACE"] = "With `1`, a node ignores the free space that its file system reports.",
         ["RAFTKV_SIM_CACHE"] = "The folder for the simulator's copies of the .NET runtime.",
         ["XDG_CACHE_HOME"] = "Without `RAFTKV_SIM_CACHE`, the copies go to `raftkv-sim` in this folder.",
         ["/"] = "A status page for browsers: all nodes, and the load and last events of this one.",

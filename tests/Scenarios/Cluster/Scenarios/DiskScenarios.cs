@@ -29,8 +29,10 @@ public sealed class DiskScenarios
         var victim = lab.Random(3);
         lab.ExpectFaultOf(victim);
         lab.Crash(victim);
+        // A node writes the file of its incarnation again from its log.
         var files = lab.Disks[victim].Volume.Files
-            .Where(file => !file.Key.EndsWith(".tmp", StringComparison.Ordinal)).ToArray();
+            .Where(file => file.Key != IncarnationFile.Name && !file.Key.EndsWith(".tmp", StringComparison.Ordinal))
+            .ToArray();
         var (file, offset, bit) = (files[lab.Random(files.Length)].Value, lab.Random(64), lab.Random(8));
         file.FlipBit(offset, bit);
         lab.Restart(victim);
