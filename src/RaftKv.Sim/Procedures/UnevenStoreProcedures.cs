@@ -23,6 +23,9 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
     /// <summary>The manual's part of the heap for keys and short values.</summary>
     private const int KeysBytes = OperatorSettings.GrownHeapBytes * 55 / 100;
 
+    /// <summary>What the history may take beside them.</summary>
+    private const int HistoryBytes = OperatorSettings.GrownHeapBytes * 15 / 100;
+
     /// <summary>One write of each node, and the sessions, which open in a full store, too.</summary>
     private const int MarginBytes = OperatorSettings.GrownHeapBytes * 5 / 100;
 
@@ -162,7 +165,7 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
             }
             catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.StoreFull)
             {
-                var fullest = NodesOf(shard).Max(node => ShardsOn(node).Sum(BytesOf));
+                var fullest = NodesOf(shard).Max(LoadOf);
                 if (fullest < LimitBytes - MarginBytes)
                     needless = $"the fullest node of shard {shard} has {fullest} of {LimitBytes} bytes, but: "
                         + refused.Message;
@@ -172,7 +175,18 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
 
     private StoreOracle OracleOf(int shard) => site.Clerks!.Store.Oracles[shard - 1];
 
-    /// <summary>The most that a shard counts against either limit.</summary>
+    /// <summary>What counts against a node's limit. On the heap, a key takes more than its size.</summary>
+    private long LoadOf(int node)
+    {
+        var storeBytes = ShardsOn(node).Sum(BytesOf);
+        if (Quota > 0 || Nodes.Find(each => each.Id == node)?.Server?.Node.Memory is not { } heap)
+            return storeBytes;
+        // With the tiny blocks of some seeds, the records of the present keys exceed the history's part.
+        var excessBytes = Math.Max(0, heap.BytesOf(MemoryUse.History) - HistoryBytes);
+        return Math.Max(storeBytes, heap.BytesOf(MemoryUse.Keys) + excessBytes);
+    }
+
+    /// <summary>The most that a shard counts against the quota.</summary>
     private long BytesOf(int shard) => OracleOf(shard).Present.Bytes + OracleOf(shard).Sessions.MostBytes;
 
     private IEnumerable<int> ShardsOn(int node) => site.Cluster.Stores.Where(shard => NodesOf(shard).Contains(node));
