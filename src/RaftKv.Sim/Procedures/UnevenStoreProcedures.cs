@@ -165,8 +165,8 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
             }
             catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.StoreFull)
             {
-                var fullest = NodesOf(shard).Max(LoadOf);
-                if (fullest < LimitBytes - MarginBytes)
+                var fullest = NodesOf(shard).Max(node => ShardsOn(node).Sum(BytesOf));
+                if (fullest < LimitBytes - MarginBytes && !NodesOf(shard).Any(HasFullHeap))
                     needless = $"the fullest node of shard {shard} has {fullest} of {LimitBytes} bytes, but: "
                         + refused.Message;
             }
@@ -175,18 +175,19 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
 
     private StoreOracle OracleOf(int shard) => site.Clerks!.Store.Oracles[shard - 1];
 
-    /// <summary>What counts against a node's limit. On the heap, a key takes more than its size.</summary>
-    private long LoadOf(int node)
+    /// <summary>
+    /// Whether a node's heap is full, whatever its shards hold. The blocks of the history are not scaled to this small
+    /// heap, so they can take far more than their part.
+    /// </summary>
+    private bool HasFullHeap(int node)
     {
-        var storeBytes = ShardsOn(node).Sum(BytesOf);
-        if (Quota > 0 || Nodes.Find(each => each.Id == node)?.Server?.Node.Memory is not { } heap)
-            return storeBytes;
-        // With the tiny blocks of some seeds, the records of the present keys exceed the history's part.
+        if (Nodes.Find(each => each.Id == node)?.Server?.Node.Memory is not { } heap)
+            return false;
         var excessBytes = Math.Max(0, heap.BytesOf(MemoryUse.History) - HistoryBytes);
-        return Math.Max(storeBytes, heap.BytesOf(MemoryUse.Keys) + excessBytes);
+        return heap.BytesOf(MemoryUse.Keys) + excessBytes >= KeysBytes - MarginBytes;
     }
 
-    /// <summary>The most that a shard counts against the quota.</summary>
+    /// <summary>The most that a shard counts against either limit.</summary>
     private long BytesOf(int shard) => OracleOf(shard).Present.Bytes + OracleOf(shard).Sessions.MostBytes;
 
     private IEnumerable<int> ShardsOn(int node) => site.Cluster.Stores.Where(shard => NodesOf(shard).Contains(node));
