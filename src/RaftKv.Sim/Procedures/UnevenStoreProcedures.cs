@@ -23,7 +23,7 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
     /// <summary>The manual's part of the heap for keys and short values.</summary>
     private const int KeysBytes = OperatorSettings.GrownHeapBytes * 55 / 100;
 
-    /// <summary>What the history may take beside them.</summary>
+    /// <summary>The part of the heap that the history may take beside the keys.</summary>
     private const int HistoryBytes = OperatorSettings.GrownHeapBytes * 15 / 100;
 
     /// <summary>One write of each node, and the sessions, which open in a full store, too.</summary>

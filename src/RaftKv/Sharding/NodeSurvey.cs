@@ -3,7 +3,7 @@ using RaftKv.Server;
 
 namespace RaftKv.Sharding;
 
-/// <summary>What a command knows about the nodes and their shards. See <see cref="Surveyor"/>.</summary>
+/// <summary>A command's view of the nodes and their shards. See <see cref="Surveyor"/>.</summary>
 /// <param name="Rooms">The limits of the nodes that have answered.</param>
 /// <param name="Sizes">The size of each shard. The first one is shard 1.</param>
 /// <param name="Voters">The ids of the nodes that have each shard now; none if that is unknown.</param>

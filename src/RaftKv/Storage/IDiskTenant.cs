@@ -3,7 +3,7 @@ namespace RaftKv.Storage;
 /// <summary>A part of a node that has files beside the log: a replica, or the kept history of a class.</summary>
 internal interface IDiskTenant
 {
-    /// <summary>What its files take and need at present. This must cost little.</summary>
+    /// <summary>The disk space that its files take and need at present. This must cost little.</summary>
     DiskShare Share { get; }
 
     /// <summary>Deletes files of one kind. A failure goes to the tenant, and is not thrown.</summary>

@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Wire;
 
-/// <summary>What a node tells the others about its disk.</summary>
+/// <summary>A node's report on its disk, for the other nodes.</summary>
 /// <param name="SurplusBytes">The space beyond what the next full snapshots and the log need, or its lack.</param>
 /// <param name="Shortage">Whether space is missing, and for how long.</param>
 internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)

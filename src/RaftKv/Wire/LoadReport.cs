@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Wire;
 
-/// <summary>What a node of a store with shards tells the others.</summary>
+/// <summary>A node's report on its limits and shards, for the other nodes.</summary>
 /// <param name="Limits">The limits of all nodes that the sender knows.</param>
 /// <param name="Shards">The sender's replicas.</param>
 internal sealed record LoadReport(IReadOnlyList<NodeLimits> Limits, IReadOnlyList<ShardLoad> Shards)

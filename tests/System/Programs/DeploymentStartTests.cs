@@ -17,7 +17,7 @@ public sealed class DeploymentStartTests(SharedWorkers workers) : IClassFixture<
 
     private static SimService Web => Deployed("web").WithCopies(2);
 
-    /// <summary>What the client calls while another service is deployed.</summary>
+    /// <summary>The service that the client calls while another one is deployed.</summary>
     private static SimService Bystander => SimService.Of("web", _program).WithArguments("notes");
 
     private static SimService Scheduler => Deployed("scheduler").WithCopies(2).WithEnvironment("Lock", Lead);

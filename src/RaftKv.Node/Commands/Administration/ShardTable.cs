@@ -5,7 +5,7 @@ using RaftKv.Terminals;
 
 namespace RaftKv.Node.Commands;
 
-/// <summary>What each command of <c>client shards</c> prints: the nodes, how full they are, and their shards.</summary>
+/// <summary>The table of <c>client shards</c>: the nodes, how full they are, and their shards.</summary>
 /// <param name="map">The map.</param>
 /// <param name="survey">The answers of its nodes.</param>
 /// <param name="problems">For each shard, why it is not in its place; <see langword="null"/> if it is.</param>

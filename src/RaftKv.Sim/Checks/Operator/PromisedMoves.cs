@@ -2,7 +2,7 @@ using RaftKv.Client;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>What the manual promises about the map that <c>join</c>, <c>leave</c> or <c>balance</c> writes.</summary>
+/// <summary>The manual's promises about the map that <c>join</c>, <c>leave</c> or <c>balance</c> writes.</summary>
 internal static class PromisedMoves
 {
     /// <summary>Whether each shard has as many copies as before, and all on nodes that stay.</summary>

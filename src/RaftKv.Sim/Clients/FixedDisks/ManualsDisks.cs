@@ -6,7 +6,7 @@ namespace RaftKv.Sim.Clients;
 /// <summary>The figures that an operator takes from the page on sizing. The product has none of them.</summary>
 internal sealed class ManualsDisks(SeedConfiguration configuration)
 {
-    /// <summary>What the quota counts for a key of 5 bytes.</summary>
+    /// <summary>The bytes that the quota counts for a key of 5 bytes.</summary>
     private const int BytesPerKey = 200 + 5 + ValueBytes;
 
     /// <summary>The manual's 200 MB for the log, in segments.</summary>

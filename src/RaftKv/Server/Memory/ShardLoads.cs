@@ -58,6 +58,6 @@ internal sealed class NodeLoad(int id)
     /// <summary>The sum of its shards.</summary>
     public StoreSize Size { get; set; }
 
-    /// <summary>What the leaders on this node add to those shards, and the other nodes have not heard of.</summary>
+    /// <summary>The growth of those shards that this node's leaders have not announced yet.</summary>
     public StoreSize Unannounced { get; set; }
 }
