@@ -8,10 +8,13 @@ namespace RaftKv.Hosting.Disk;
 /// </summary>
 internal sealed class CancellableDisk(IDisk disk, CancellationToken cancellationToken) : IDisk
 {
+    /// <summary>Gets the size of each read.</summary>
+    public Action<int>? BytesRead { get; init; }
+
     public ValueTask<IReadOnlyList<string>> ListAsync() => disk.ListAsync();
 
     public async ValueTask<IDiskFile> OpenAsync(string name) =>
-        new CancellableFile(await disk.OpenAsync(name), cancellationToken);
+        new CancellableFile(await disk.OpenAsync(name), BytesRead, cancellationToken);
 
     public ValueTask RenameAsync(string from, string to) => disk.RenameAsync(from, to);
 
@@ -19,14 +22,17 @@ internal sealed class CancellableDisk(IDisk disk, CancellationToken cancellation
 
     public ValueTask FlushDirectoryAsync() => disk.FlushDirectoryAsync();
 
-    private sealed class CancellableFile(IDiskFile file, CancellationToken cancellationToken) : IDiskFile
+    private sealed class CancellableFile(IDiskFile file, Action<int>? bytesRead, CancellationToken cancellationToken)
+        : IDiskFile
     {
         public long Length => file.Length;
 
-        public ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
+        public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
         {
             cancellationToken.ThrowIfCancellationRequested();
-            return file.ReadAsync(offset, destination);
+            var count = await file.ReadAsync(offset, destination);
+            bytesRead?.Invoke(count);
+            return count;
         }
 
         public void Write(long offset, ReadOnlyMemory<byte> data) => file.Write(offset, data);

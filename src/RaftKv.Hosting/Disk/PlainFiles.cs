@@ -20,9 +20,6 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     /// <exception cref="IOException">The directory of the log is missing, empty or another node's.</exception>
     public static PlainFiles OfNode(string directory, bool isReadOnly) => new(DataPaths.Open(directory), isReadOnly);
 
-    /// <summary>Gets the size of each read of the files that are opened afterwards.</summary>
-    public Action<int>? BytesRead { get; set; }
-
     /// <summary>Opens the directory of an existing file for reading.</summary>
     public static PlainFiles Of(string path, out string name)
     {
@@ -39,7 +36,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     {
         var path = _paths.Of(name);
         var handle = HeldFiles.Open(() => isReadOnly ? OpenForReading(path) : OpenForWriting(path));
-        return new(new PlainFile(path, BytesRead, handle));
+        return new(new PlainFile(path, handle));
     }
 
     /// <inheritdoc/>
@@ -72,7 +69,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
         return File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.Read | FileShare.Delete);
     }
 
-    private sealed class PlainFile(string path, Action<int>? bytesRead, SafeFileHandle handle) : IDiskFile
+    private sealed class PlainFile(string path, SafeFileHandle handle) : IDiskFile
     {
         public long Length => RandomAccess.GetLength(handle);
 
@@ -81,7 +78,6 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
             var total = 0;
             for (var read = -1; read != 0 && total < destination.Length; total += read)
                 read = RandomAccess.Read(handle, destination.Span[total..], offset + total);
-            bytesRead?.Invoke(total);
             return new(total);
         }
 

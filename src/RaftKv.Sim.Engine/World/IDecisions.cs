@@ -40,7 +40,7 @@ public interface IDecisions
 
     /// <summary>
     /// Draws a duration from a distribution that is close to exponential: most are shorter than the mean, a few are
-    /// much longer, at most 44 times. The mean may be an hour at most. The method uses integers only, because
+    /// much longer, at most 44 times. The mean may be a century at most. The method uses integers only, because
     /// <c>Math.Log</c> differs between platforms.
     /// </summary>
     /// <remarks>
@@ -49,13 +49,16 @@ public interface IDecisions
     /// </remarks>
     TimeSpan Exponential(string site, TimeSpan mean)
     {
-        ArgumentOutOfRangeException.ThrowIfGreaterThan(mean, TimeSpan.FromHours(1));
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(mean, TimeSpan.FromDays(36_525));
         if (mean == TimeSpan.Zero)
             return mean;
         var uniform = ~Bits(site);
         var leadingZeros = (int)ulong.LeadingZeroCount(uniform);
         var fraction = leadingZeros >= 63 ? 0 : (long)((uniform << (leadingZeros + 1)) >> 44);
         var logarithm = ((leadingZeros + 1L) << 20) - fraction;
-        return new TimeSpan((mean.Ticks * 2 * logarithm / 3) >> 20);
+        // The product of a longer mean exceeds 64 bits, and wider numbers are slow.
+        return mean.Ticks <= TimeSpan.TicksPerHour
+            ? new TimeSpan((mean.Ticks * 2 * logarithm / 3) >> 20)
+            : new TimeSpan((long)(((Int128)mean.Ticks * 2 * logarithm / 3) >> 20));
     }
 }

@@ -21,18 +21,15 @@ internal sealed class ShrinkCheck(SimWorld world, SimCluster cluster, SeedConfig
     /// <summary>What may stay: the last log files, and less data than is worth a snapshot.</summary>
     private const int KeptBytes = BallastBytes / 2;
 
-    /// <summary>Whether the ballast is allowed, and much larger than everything else.</summary>
-    public bool IsPossible => configuration is
-    {
-        Kind: not SeedKind.Hours, Operator: null, Etcd: null, Shards: 0, ClusterFaults.ConnectsSlowly: false,
-        HostsClass: not true, SideGroups: 0, Operations: null or { HasTally: false, HasUsers: false },
-        Sizes.ShrunkBytes: < ValueBytes,
-        Storage: { UnlikeServers: 0, Limits: { MaxStoreBytes: 0, MaxValueBytes: >= ValueBytes } },
-    }
-        && Members.All(member => member.Server?.StateMachine.StateBytes < ValueBytes);
+    /// <summary>Whether the ballast is much larger than everything else.</summary>
+    public bool IsPossible => Members.All(member => member.Server?.StateMachine.StateBytes < ValueBytes);
 
     private IEnumerable<Machine> Members =>
         cluster.Machines.Where(machine => cluster.Current.Groups[0].Members!.Find(machine.Member.Id) is not null);
+
+    /// <summary>Whether all servers take the values of the ballast, and think its deletion worth a snapshot.</summary>
+    public static bool FitsLimitsOf(SeedConfiguration seed) =>
+        seed is { Sizes.ShrunkBytes: < ValueBytes, Storage: { UnlikeServers: 0, Limits.MaxValueBytes: >= ValueBytes } };
 
     public void Run()
     {

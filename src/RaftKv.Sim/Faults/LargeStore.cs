@@ -24,6 +24,9 @@ internal sealed class LargeStore(
     /// <summary>No check needs more writes.</summary>
     public const int MostWrites = 20 * Values;
 
+    /// <summary>What makes <see cref="IsPossible"/> false.</summary>
+    public const string Obstacles = "no follower can be spared, or the store is large, in alarm or short of heap";
+
     private const int LogBytes = 6 * ValueBytes;
 
     /// <summary>A quota that holds all writes, even if it counts their history.</summary>
@@ -34,12 +37,7 @@ internal sealed class LargeStore(
     private string[] _keys = [];
 
     /// <summary>Whether a Clerk may write the values, and they are much larger than everything else.</summary>
-    public bool IsPossible => configuration is
-    {
-        Kind: not SeedKind.Hours, Operator: null, ClusterFaults.ConnectsSlowly: false,
-        Operations: null or { HasTally: false, HasUsers: false }, Sizes.SpilledStates: > 0,
-    }
-        && Members.All(member => ServerOn(member) is { } server && TakesValues(server))
+    public bool IsPossible => Members.All(member => ServerOn(member) is { } server && TakesValues(server))
         && Members.Any(CanSpare) && !cluster.HasRefusedMember();
 
     public KnownGroup Group => cluster.Current.Groups[cluster.Current.Stores.First()];

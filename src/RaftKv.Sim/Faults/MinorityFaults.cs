@@ -25,6 +25,7 @@ internal sealed class MinorityFaults(
     private const int NarrowBytesPerTimeout = 2000;
 
     private readonly List<Machine> _narrow = [];
+    private bool _hasHit;
 
     private enum Fault
     {
@@ -50,6 +51,8 @@ internal sealed class MinorityFaults(
     public override void Start()
     {
         steady.Excuse(() => _narrow.Exists(machine => KnownCluster.ServersOf(machine).Any(Leads)), TimeSpan.MaxValue);
+        // The first call also waits for the founding of the cluster, which may last until the first fault.
+        steady.Excuse(() => steady.Served == 0 && !_hasHit, limit: Timeout * (FirstRoundAt + 1));
         for (var round = 0; round < Rounds; round++)
         {
             var isLast = round == Rounds - 1;
@@ -101,6 +104,7 @@ internal sealed class MinorityFaults(
             $"{victim.Host} has the fault {fault} for {Seconds.Duration(length)}");
         if (KnownCluster.ServersOf(victim).Any(Leads))
             cluster.Situations.Reach(Situation.LeaderOfHealthyMajorityFails);
+        _hasHit = true;
         Inject(fault, victim, length);
         if (Swarm.Often(Choose, "leads again"))
             GiveLeadershipAgain(victim, steady.Served);

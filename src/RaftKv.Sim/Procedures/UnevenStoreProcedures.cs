@@ -20,11 +20,14 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
     /// <summary>A quota that is reached before the heap is full.</summary>
     public const int QuotaBytes = OperatorSettings.GrownHeapBytes * 40 / 100;
 
+    /// <summary>
+    /// The size of a block of the history. In this small heap, the default or a block for each record would take the
+    /// memory of the keys, which happens on no real node.
+    /// </summary>
+    public const int HistoryBlockBytes = 1024;
+
     /// <summary>The manual's part of the heap for keys and short values.</summary>
     private const int KeysBytes = OperatorSettings.GrownHeapBytes * 55 / 100;
-
-    /// <summary>The part of the heap that the history may take beside the keys.</summary>
-    private const int HistoryBytes = OperatorSettings.GrownHeapBytes * 15 / 100;
 
     /// <summary>One write of each node, and the sessions, which open in a full store, too.</summary>
     private const int MarginBytes = OperatorSettings.GrownHeapBytes * 5 / 100;
@@ -166,7 +169,7 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
             catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.StoreFull)
             {
                 var fullest = NodesOf(shard).Max(node => ShardsOn(node).Sum(BytesOf));
-                if (fullest < LimitBytes - MarginBytes && !NodesOf(shard).Any(HasFullHeap))
+                if (fullest < LimitBytes - MarginBytes)
                     needless = $"the fullest node of shard {shard} has {fullest} of {LimitBytes} bytes, but: "
                         + refused.Message;
             }
@@ -174,18 +177,6 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
     }
 
     private StoreOracle OracleOf(int shard) => site.Clerks!.Store.Oracles[shard - 1];
-
-    /// <summary>
-    /// Whether a node's heap is full, whatever its shards hold. The blocks of the history are not scaled to this small
-    /// heap, so they can take far more than their part.
-    /// </summary>
-    private bool HasFullHeap(int node)
-    {
-        if (Nodes.Find(each => each.Id == node)?.Server?.Node.Memory is not { } heap)
-            return false;
-        var excessBytes = Math.Max(0, heap.BytesOf(MemoryUse.History) - HistoryBytes);
-        return heap.BytesOf(MemoryUse.Keys) + excessBytes >= KeysBytes - MarginBytes;
-    }
 
     /// <summary>The most that a shard counts against either limit.</summary>
     private long BytesOf(int shard) => OracleOf(shard).Present.Bytes + OracleOf(shard).Sessions.MostBytes;

@@ -1,3 +1,4 @@
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -24,8 +25,8 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
             Elections = Cluster.Checks.LedTerms,
             Situations = Cluster.Situations.ByName(),
         };
-        run.NoteCheck("Raft's invariants");
-        run.Check("work behind a bottleneck", () => RunChecks(history));
+        run.NoteCheck(SeedChecks.Invariants.Name);
+        run.Check(SeedChecks.Throughput.Name, () => RunChecks(history));
     }
 
     private void RunChecks(LoadHistory history)

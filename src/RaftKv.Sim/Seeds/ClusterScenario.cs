@@ -120,11 +120,10 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         try
         {
             // It comes first, because it finds a bug sooner than a cluster does, and tells it more briefly.
-            if (settings.ChecksStoreAlone)
-                run.Check("the store alone", new StoreAloneCheck(run.World, settings).Run);
+            SeedChecks.StoreAlone.Run(run, settings, () => new StoreAloneCheck(run.World, settings).Run());
             if (run.World.Failure is not null)
                 return;
-            using var spans = settings.TracesRequests ? new SpanCheck(run.World) : null;
+            using var spans = SeedChecks.Spans.TryBegin(run, settings) ? new SpanCheck(run.World) : null;
             var simulation = new Simulation(run, settings, tested);
             QueueSituations.CountIn(simulation.Cluster.Situations);
             watch?.Invoke(run.World, simulation.Cluster);

@@ -21,7 +21,7 @@ internal sealed class EmbeddedSimulation(ScenarioRun run, SeedConfiguration conf
     public void Run()
     {
         run.World.Network.Describe = Wire.FrameText.Describe;
-        run.NoteCheck("nodes in a user's programs");
+        run.NoteCheck(SeedChecks.Programs.Name);
         _cluster.Start(_cluster.Programs, inits: true);
         run.Repeat("write", _cluster.Client, configuration.ElectionTimeout / 2, WriteAsync);
         run.RunWithFaults([.. _cluster.Programs.Select(program => program.Host)]);

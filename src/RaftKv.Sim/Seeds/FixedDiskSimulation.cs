@@ -57,8 +57,8 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
             Elections = Cluster.Checks.LedTerms,
             Situations = Cluster.Situations.ByName(),
         };
-        run.NoteCheck("Raft's invariants");
-        run.Check("the manual's disks", () => RunClient(client));
+        run.NoteCheck(SeedChecks.Invariants.Name);
+        run.Check(SeedChecks.Disks.Name, () => RunClient(client));
     }
 
     private void RunClient(FillingClient client)

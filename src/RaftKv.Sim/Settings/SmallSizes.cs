@@ -25,7 +25,9 @@ internal static class SmallSizes
             KeptHashes = Pick(old.KeptHashes, 2),
             TablePageBits = Pick(old.TablePageBits, 1, 2, 5),
             SortedRunKeys = Pick(old.SortedRunKeys, 2, 4, 16),
-            HistoryBlockBytes = Pick(old.HistoryBlockBytes, 1, 300),
+            HistoryBlockBytes = old.HistoryBlockBytes < Sizes.Default.HistoryBlockBytes
+                ? old.HistoryBlockBytes
+                : Pick(old.HistoryBlockBytes, 1, 300),
             AppendsInRow = Pick(old.AppendsInRow, 1, 3),
             DroppedRecords = Pick(old.DroppedRecords, 1, 2),
             VisitedRecords = Pick(old.VisitedRecords, 1, 2, 10),

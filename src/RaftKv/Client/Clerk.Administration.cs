@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Rpc;
 
 namespace RaftKv.Client;
 
@@ -25,6 +24,9 @@ public sealed partial class Clerk
 
     /// <summary>Creates connections of their own to single nodes, with this Clerk's identity.</summary>
     internal NodeCalls CallNodes() => new(_platform, _options);
+
+    /// <summary>The same, but each address counts as an endpoint, so a node of another cluster answers, too.</summary>
+    internal NodeCalls CallAnyNodes() => new(_platform, _options with { Trust = null });
 
     /// <summary>Reads the members when no change of them is in progress.</summary>
     internal async ValueTask<Configuration> GetSettledMembersAsync(CancellationToken cancellationToken) =>
@@ -101,11 +103,4 @@ public sealed partial class Clerk
         _administration.ReadPiecesAsync(server, isBackup: true, cancellationToken);
 
     internal AdministrationCalls Administration => _administration;
-
-    /// <inheritdoc cref="ClerkOptions.AttemptTimeout"/>
-    internal TimeSpan AttemptTimeout => _options.AttemptTimeout;
-
-    /// <summary>Opens a connection as to an endpoint, on the loop. The caller closes it.</summary>
-    internal RpcChannel Dial(string address) =>
-        Open(_platform, address, _options with { Trust = new EndpointTrust([address]) });
 }

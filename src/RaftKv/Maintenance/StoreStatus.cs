@@ -12,7 +12,7 @@ internal class StoreStatus
     /// <summary>Keeps a node's answers from taking one long turn of its loop.</summary>
     private const int ShardsAtOnce = 32;
 
-    private readonly List<AskedNode> _nodes = [];
+    private readonly List<NodeAnswers> _nodes = [];
     private ClusterStatus[] _shards = [];
 
     /// <summary>The first group, with an answer for each node. With shards, it is the controller.</summary>
@@ -42,18 +42,12 @@ internal class StoreStatus
     /// <summary>Asks the endpoints of a Clerk, and then all nodes that they name.</summary>
     public Task AskAsync(Clerk clerk, CancellationToken cancellationToken) => clerk.OnLoopAsync(async () =>
     {
-        try
-        {
-            await AskNodesAsync(clerk, cancellationToken);
-            if (Map is { } map)
-                await AskShardsAsync(map, clerk, cancellationToken);
-            cancellationToken.ThrowIfCancellationRequested();
-            return this;
-        }
-        finally
-        {
-            _nodes.ForEach(node => node.Dispose());
-        }
+        using var calls = clerk.CallAnyNodes();
+        await AskNodesAsync(calls, clerk.Endpoints, cancellationToken);
+        if (Map is { } map)
+            await AskShardsAsync(map, clerk, cancellationToken);
+        cancellationToken.ThrowIfCancellationRequested();
+        return this;
     });
 
     /// <summary>Why the store, or a part of it, does not work; <see langword="null"/> if it works.</summary>
@@ -86,7 +80,7 @@ internal class StoreStatus
         return results;
     }
 
-    private static async Task<ClusterStatus> AskShardAsync(int shard, IEnumerable<AskedNode> nodes)
+    private static async Task<ClusterStatus> AskShardAsync(int shard, IEnumerable<NodeAnswers> nodes)
     {
         var answers = await AllAsync(nodes.Select(node => node.AskAsync(ShardMap.GroupOf(GroupId.First, shard))));
         var status = new ClusterStatus(shard);
@@ -98,11 +92,12 @@ internal class StoreStatus
         return status;
     }
 
-    private async Task AskNodesAsync(Clerk clerk, CancellationToken cancellationToken)
+    private async Task AskNodesAsync(
+        NodeCalls calls, IReadOnlyList<string> endpoints, CancellationToken cancellationToken)
     {
-        for (var addresses = clerk.Endpoints; addresses.Count > 0; addresses = NotAsked())
+        for (var addresses = endpoints; addresses.Count > 0; addresses = NotAsked())
         {
-            AskedNode[] nodes = [.. addresses.Select(address => new AskedNode(clerk, address, cancellationToken))];
+            NodeAnswers[] nodes = [.. addresses.Select(address => new NodeAnswers(calls, address, cancellationToken))];
             _nodes.AddRange(nodes);
             First.Add(await AllAsync(nodes.Select(node => node.BeginAsync())));
             Map = _nodes.Select(node => node.Map).MaxBy(map => map?.Version);
@@ -130,7 +125,7 @@ internal class StoreStatus
         await AskEachAsync([.. unclear.Select(shard => shard.Shard)], _ => _nodes);
     }
 
-    private async Task AskEachAsync(IEnumerable<int> shards, Func<int, IEnumerable<AskedNode>> nodesOf)
+    private async Task AskEachAsync(IEnumerable<int> shards, Func<int, IEnumerable<NodeAnswers>> nodesOf)
     {
         foreach (var batch in shards.Chunk(ShardsAtOnce))
         {

@@ -45,13 +45,16 @@ public class DecisionsTests
         Assert.True(stream.Chance("site", Ratio.One));
     }
 
-    [Fact]
-    public void Exponential_delays_have_the_right_mean_and_tail()
+    [Theory]
+    [InlineData("00:00:00.005")]
+    [InlineData("01:01:30")]
+    [InlineData("365.00:00:00")]
+    public void Exponential_delays_have_the_right_mean_and_tail(string meanText)
     {
         var stream = new Decisions(7).Stream(Concern.Disk);
-        var mean = TimeSpan.FromMilliseconds(5);
+        var mean = TimeSpan.Parse(meanText, System.Globalization.CultureInfo.InvariantCulture);
         var delays = Enumerable.Range(0, 100_000).Select(_ => stream.Exponential("site", mean)).ToList();
-        Assert.InRange(delays.Average(delay => delay.TotalMilliseconds), 4.9, 5.1);
+        Assert.InRange(delays.Average(delay => delay / mean), 0.98, 1.02);
         Assert.InRange(delays.Count(delay => delay > mean), 35_000, 39_000);
         Assert.InRange(delays.Count(delay => delay > 5 * mean), 450, 900);
         Assert.All(delays, delay => Assert.InRange(delay, TimeSpan.Zero, 44 * mean));

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftKv.RepositoryTests.Documents.Reference;
 using RaftKv.Rigs;
 using Xunit;
 
@@ -10,15 +11,12 @@ public sealed partial class GuaranteeTests
     [Fact]
     public void Each_guarantee_names_checks_that_exist()
     {
-        // The explanation of a property could outlive its check.
-        var checks = string.Concat(Repository.Sources
-            .Where(file => file.StartsWith("src/RaftKv.Sim/", StringComparison.Ordinal))
-            .Where(file => Path.GetFileName(file) != "PropertyText.cs").Select(Repository.Read));
+        var properties = PropertyIndex.Read();
         var rows = LastCell().Matches(Repository.Read("docs/use/guarantees.md"));
         var names = rows.SelectMany(row => row.Groups[1].Value.Split("`, `")).Select(name => name.Trim('`'));
 
         Assert.NotEmpty(rows);
-        Assert.All(names, name => Assert.True(checks.Contains($"\"{name}\"", StringComparison.Ordinal), name));
+        Assert.Empty(names.Except(properties.Keys));
     }
 
     [GeneratedRegex(@"^\| (?!what holds).* \| (.*) \|$", RegexOptions.Multiline)]

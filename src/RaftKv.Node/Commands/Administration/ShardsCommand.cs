@@ -157,11 +157,11 @@ internal static class ShardsCommand
         // A node starts its shards just after its first group.
         async Task<bool> StaysPlainAsync()
         {
-            using var asked = new AskedNode(clerk, node.Address, cancellationToken);
-            if (!await asked.IsPlainAsync())
+            using var calls = clerk.CallNodes();
+            if (!await calls.IsPlainAsync(node.Address, cancellationToken))
                 return false;
             await clerk.PauseAsync(cancellationToken);
-            return await asked.IsPlainAsync();
+            return await calls.IsPlainAsync(node.Address, cancellationToken);
         }
     }
 

@@ -23,17 +23,15 @@ internal sealed class BackupProgress : IDisposable
 
     /// <summary>Opens the directory of a file, as <see cref="PlainFiles.Of"/> does, and counts all reads.</summary>
     /// <remarks>After a cancellation, the next read throws.</remarks>
-    public PlainFiles Reading(string path, out string name, CancellationToken cancellationToken)
+    public CancellableDisk Reading(string path, out string name, CancellationToken cancellationToken)
     {
         var files = PlainFiles.Of(path, out name);
         var length = new FileInfo(path).Length;
-        files.BytesRead = count =>
+        return new CancellableDisk(files, cancellationToken)
         {
-            cancellationToken.ThrowIfCancellationRequested();
             // A file that is read twice, first for its hash, fills the bar twice.
-            Set(_done >= length ? count : _done + count, length);
+            BytesRead = count => Set(_done >= length ? count : _done + count, length),
         };
-        return files;
     }
 
     public void Dispose() => _bar.Dispose();

@@ -14,8 +14,7 @@ internal sealed class ClassInspection(TextWriter output, TextWriter error, Cance
     public async Task PrintBackupAsync(string path)
     {
         var store = new KvStateMachine(NodeMemory.ForReading());
-        var files = PlainFiles.Of(path, out var name);
-        files.BytesRead = _ => cancellationToken.ThrowIfCancellationRequested();
+        var files = new CancellableDisk(PlainFiles.Of(path, out var name), cancellationToken);
         var (snapshot, _, _) = await ClusterBackup.ReadAsync(files, name, store);
         await PrintAsync(store.State.Class, snapshot.Index, path);
     }

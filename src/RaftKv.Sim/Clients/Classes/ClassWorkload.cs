@@ -121,9 +121,8 @@ internal sealed class ClassWorkload : IWorkload
         if (_run.World.Failure is null && _callWithoutRoom is { } at && _histories[^1].Calls[at].Result is not null)
             _run.Fail("a class stays within its memory", $"a full server has run {_histories[^1].Calls[at]}");
         if (_run.World.Failure is null && _autoStart is not null)
-            _run.Check("Start=Auto", _autoStart.CheckEmptyDirectories);
-        if (_run.World.Failure is null && _configuration.Class is { DeploysAtEnd: true, VersionWork.Ticks: > 0 })
-            _run.Check("a last version", Servers.DeployAtEnd);
+            _run.Check(SeedChecks.EmptyDirectories.Name, _autoStart.CheckEmptyDirectories);
+        SeedChecks.LastVersion.Run(_run, _configuration, Servers.DeployAtEnd);
     }
 
     public SeedResult Complete(SeedResult result) => result with

@@ -10,9 +10,9 @@ namespace RaftKv.Sim.Clients;
 /// <summary>The operations of a Clerk that concern the servers of one store.</summary>
 /// <param name="cluster">The servers.</param>
 /// <param name="configuration">The settings of the seed.</param>
-/// <param name="deadlines">Knows the leaders of the first group; null for another group.</param>
+/// <param name="leaders">The leaders of the store; null if it has shards, or is a side group.</param>
 internal sealed class AdministrationOperations(
-    SimCluster cluster, SeedConfiguration configuration, Deadlines? deadlines)
+    SimCluster cluster, SeedConfiguration configuration, Leaderships? leaders)
 {
     private const string Property = "administration does what it says";
 
@@ -22,19 +22,19 @@ internal sealed class AdministrationOperations(
     private int _openChanges;
     private int _changes;
 
-    private bool HasFixedMembers => deadlines is null || configuration.HasFixedMembers();
+    private bool HasFixedMembers => leaders is null || configuration.HasFixedMembers();
 
     public async Task TransferAsync(Job job)
     {
         var node = job.Draw.OneIn(3) ? default(int?) : job.Draw.Any([.. Enumerable.Range(1, configuration.Nodes + 1)]);
         job.Announce($"transfer the leadership{(node is null ? "" : $" to n{node}")}");
-        job.MayBeRejected = deadlines is not { IsFaultFree: true }
+        job.MayBeRejected = leaders is not { IsFaultFree: true }
             || node > configuration.Nodes || configuration.Nodes == 1;
-        var since = deadlines?.OldestLeadership() ?? job.Began;
+        var since = leaders?.OldestLeadership() ?? job.Began;
         await job.Clerk.TransferLeadershipAsync(node, job.Token);
-        if (node is null || deadlines is null)
+        if (node is null || leaders is null)
             return;
-        var hasLed = deadlines.WasElected(new NodeId(node.Value), since);
+        var hasLed = leaders.WasElected(new NodeId(node.Value), since);
         job.Require(hasLed, Property, "succeeds, but that server has not led");
     }
 
@@ -44,7 +44,7 @@ internal sealed class AdministrationOperations(
         var (members, leader) = await job.Clerk.GetMembersAsync(job.Token);
         job.Outcome = $": {members}";
         job.Require(
-            leader == NodeId.None || deadlines is null || deadlines.HasLed(leader, job.Began), Property,
+            leader == NodeId.None || leaders is null || leaders.HasLed(leader, job.Began), Property,
             $"names {leader}, which has not led");
         job.Require(
             !HasFixedMembers || job.Store.IsSharded

@@ -21,6 +21,7 @@ internal sealed class ClerkWorkload : IWorkload
     private readonly SimCluster _cluster;
     private readonly SeedConfiguration _configuration;
     private readonly Deadlines _deadlines;
+    private readonly Leaderships _leaders;
     private readonly WaitingRequests _watches;
     private readonly TallyService? _tally;
     private readonly ClerkUsers? _users;
@@ -38,7 +39,7 @@ internal sealed class ClerkWorkload : IWorkload
         _world = run.World;
         _cluster = cluster;
         _configuration = configuration;
-        _deadlines = new Deadlines(_world, cluster, configuration);
+        _leaders = new Leaderships(_world, cluster, configuration);
         _watches = new WaitingRequests(_world);
         if (configuration.Operations is { } settings)
         {
@@ -51,11 +52,12 @@ internal sealed class ClerkWorkload : IWorkload
                 _ruleBreaker = new RuleBreaker(_world, cluster, configuration.ElectionTimeout);
         }
 
-        run.NoteCheck(_users is null ? "Clerks against the oracle" : "Clerks and permissions against the oracle");
-        // The checker knows only the plain mix, and no requests that span shards.
-        var hasHistory = configuration.Operations is null;
-        var own = AddStore(cluster.Current.Groups, hasHistory && configuration.Shards == 0);
-        var clerks = hasHistory || cluster.SideGroups.Count == 0 ? configuration.Workload.Clerks : 1;
+        run.NoteCheck((_users is null ? SeedChecks.Clerks : SeedChecks.Permissions).Name);
+        _deadlines = new Deadlines(_world, configuration, SeedChecks.Deadlines.TryBegin(run, configuration));
+        var hasHistory = SeedChecks.Linearizability.AppliesTo(configuration);
+        var own = AddStore(cluster.Current.Groups, hasHistory);
+        var hasAllClerks = configuration.Operations is null || cluster.SideGroups.Count == 0;
+        var clerks = hasAllClerks ? configuration.Workload.Clerks : 1;
         for (var number = 1; number <= clerks; number++)
             AddClient(number, own);
         foreach (var side in cluster.SideGroups)
@@ -199,11 +201,12 @@ internal sealed class ClerkWorkload : IWorkload
     public void Judge()
     {
         if (_histories.Count > 0)
-            _run.NoteCheck("linearizability");
+            _run.NoteCheck(SeedChecks.Linearizability.Name);
         foreach (var mix in _mixes.Values)
             mix.Store.Judge();
-        if (!Store.IsSharded && _cluster.Leader(_world.Choose) is { } leader && _cluster.Unsettled() is null)
-            ServerMetrics.Check(leader.Server!, Store.Oracle);
+        if (SeedChecks.Metrics.AppliesTo(_configuration) && _cluster.Leader(_world.Choose) is { } leader
+            && _cluster.Unsettled() is null)
+            _run.Check(SeedChecks.Metrics.Name, () => ServerMetrics.Check(leader.Server!, Store.Oracle));
         if (_tally?.Violation is var (property, details))
             _run.Fail(property, details);
         if (_world.Failure is null)
@@ -252,18 +255,20 @@ internal sealed class ClerkWorkload : IWorkload
 
     private async Task AuditAsync(Job job)
     {
-        var sessions = job.Store.Oracle.Sessions.Count;
+        var sessions = CountSessions();
         while (!await TryWriteAsync(job))
             continue;
         if (job.Store.IsSharded)
             await ShardOperations.WaitAsync(job);
         await job.Client.Mix.ReadAllAsync(job);
         await StoreClient.CloseAsync(job);
-        var mustHaveClosed = _deadlines.IsFaultFree && job.Store == Store && !Store.IsSharded
-            && _deadlines.ElectedAt <= job.Began;
+        var mustHaveClosed = _deadlines.IsFaultFree && job.Store == Store
+            && job.Store.Oracles.All(oracle => _deadlines.ElectedAt(oracle) <= job.Began);
         job.Require(
-            !mustHaveClosed || job.Store.Oracle.Sessions.Count == sessions, "a method does what it says",
+            !mustHaveClosed || CountSessions() == sessions, "a method does what it says",
             "a disposed Clerk has not closed its session");
+
+        int CountSessions() => job.Store.Oracles.Sum(oracle => oracle.Sessions.Count);
     }
 
     /// <param name="groups">The only group of a store, or its controller and its shards.</param>
@@ -281,11 +286,14 @@ internal sealed class ClerkWorkload : IWorkload
         {
             _oracles[group.Id] = oracle;
             group.CommandApplied += oracle.Applied;
+            _deadlines.Follow(group, oracle);
         }
 
         var first = groups[0];
-        var deadlines = first.Id == GroupId.First && !store.IsSharded ? _deadlines : null;
-        _mixes[first.Id] = new OperationMix(_cluster, _configuration, first, store, deadlines, _tally);
+        // The servers of a side group restart in every seed.
+        var deadlines = first.Id == GroupId.First ? _deadlines : new(_world, _configuration, isFaultFree: false);
+        var leaders = first.Id == GroupId.First && !store.IsSharded ? _leaders : null;
+        _mixes[first.Id] = new OperationMix(_cluster, _configuration, first, store, deadlines, leaders, _tally);
         return _mixes[first.Id];
     }
 
@@ -295,12 +303,8 @@ internal sealed class ClerkWorkload : IWorkload
     /// <summary>Looks for what is overdue, several times in each election time-out.</summary>
     private void Inspect()
     {
-        // The deadlines do not know the elections of shards.
-        var leases = Store.IsSharded ? [] : Store.Oracle.Leases.Values;
-        foreach (var lease in leases.Where(each => _deadlines.IsLate(each.CommittedAt, each.Ttl)))
-            _run.Fail("a lease ends in time", $"lease {lease.Id:x} of {Seconds.Duration(lease.Ttl)} still lives "
-                + $"{Seconds.Duration(_world.Now - lease.CommittedAt)} after its last renewal");
-        _mixes[GroupId.First].Locks.CheckLines();
+        if (_deadlines.IsFaultFree)
+            CheckDeadlines();
         if (_configuration.Operations is not null || _configuration.Workload.Mix.Past > 0)
             CheckWatches();
         if (_isStopped)
@@ -315,6 +319,20 @@ internal sealed class ClerkWorkload : IWorkload
 
         if (!IsDone)
             _world.After(_configuration.ElectionTimeout / 4, Inspect);
+    }
+
+    private void CheckDeadlines()
+    {
+        foreach (var oracle in Store.Oracles)
+            CheckLeases(oracle);
+        _mixes[GroupId.First].Locks.CheckLines();
+    }
+
+    private void CheckLeases(StoreOracle oracle)
+    {
+        foreach (var lease in oracle.Leases.Values.Where(each => _deadlines.IsLate(oracle, each.CommittedAt, each.Ttl)))
+            _run.Fail("a lease ends in time", $"lease {lease.Id:x} of {Seconds.Duration(lease.Ttl)} still lives "
+                + $"{Seconds.Duration(_world.Now - lease.CommittedAt)} after its last renewal");
     }
 
     /// <summary>A forgotten timer may fire only once, and be gone when the cluster has come to rest.</summary>

@@ -26,13 +26,13 @@ internal sealed class LockOperations
     private static readonly string[] _namesOnShards = ["l", "l", "l", "l/b", "{t}l", "{}l", "l{"];
 
     private readonly Queue[] _queues;
-    private readonly Deadlines? _deadlines;
+    private readonly Deadlines _deadlines;
     private readonly List<Claim> _claims = [];
     private readonly Dictionary<long, LeaseLife> _ended = [];
 
     /// <param name="store">The models of the store.</param>
-    /// <param name="deadlines">Says what is late; null: nothing is in this store.</param>
-    public LockOperations(CheckedStore store, Deadlines? deadlines)
+    /// <param name="deadlines">Says what is late.</param>
+    public LockOperations(CheckedStore store, Deadlines deadlines)
     {
         _deadlines = deadlines;
         var names = store.IsSharded ? _namesOnShards : _names;
@@ -50,12 +50,12 @@ internal sealed class LockOperations
 
     public Task LockAsync(Job job)
     {
-        var shortest = _deadlines is { IsFaultFree: true } ? 3 : 1;
+        var shortest = _deadlines.IsFaultFree ? 3 : 1;
         var time = job.Draw.OneIn(12) ? default(TimeSpan?) : job.Draw.Time(shortest, 6);
         var wait = job.Draw.Any(Timeout.InfiniteTimeSpan, default, job.Draw.Time(0, 4));
         var claim = new Claim(job, job.Draw.Any(_queues), time ?? _defaultTime);
         // Under faults, few callers get their lock before the faults end. So their crowds come with them.
-        if (HasCrowds && _deadlines is { IsFaultFree: false } && job.Draw.OneIn(2))
+        if (HasCrowds && !_deadlines.IsFaultFree && job.Draw.OneIn(2))
             CallCrowd(claim);
         return TakeAsync(claim, wait, time);
     }
@@ -73,11 +73,9 @@ internal sealed class LockOperations
     /// <summary>Demands that nobody stays in line who has released its lock or has given up.</summary>
     public void CheckLines()
     {
-        if (_deadlines is not { IsFaultFree: true } deadlines || _claims.Count == 0)
+        if (!_deadlines.IsFaultFree || _claims.Count == 0)
             return;
-        // A change of leader may outlast the attempt to revoke a lease.
-        _claims.RemoveAll(claim => claim.EndedAt is { } end && deadlines.IsLate(
-            end, claim.MustExpire || deadlines.ElectedAt > claim.Job.Began ? claim.Ttl : default));
+        _claims.RemoveAll(MustHaveLeft);
         foreach (var (_, name, oracle) in _queues.Distinct())
         {
             var (line, claims) = (Line(oracle.Present, name), _claims.Count(claim => claim.Name == name));
@@ -92,6 +90,13 @@ internal sealed class LockOperations
 
     private static IEnumerable<KvItem> Line(StoreState state, string name) =>
         state.In(Below(name)).Where(item => IsQueued(name, item));
+
+    private bool MustHaveLeft(Claim claim)
+    {
+        // A change of leader may outlast the attempt to revoke a lease.
+        var mayExpire = claim.MustExpire || _deadlines.ElectedAt(claim.Oracle) > claim.Job.Began;
+        return claim.EndedAt is { } end && _deadlines.IsLate(claim.Oracle, end, mayExpire ? claim.Ttl : default);
+    }
 
     private void OnLeaseEnded(LeaseLife lease)
     {
@@ -158,14 +163,14 @@ internal sealed class LockOperations
     /// <summary>A waiter reads all keys below its name, and some seeds have pages of one key.</summary>
     private bool IsLate(Claim claim, TimeSpan since, TimeSpan wait = default)
     {
-        if (_deadlines?.IsLate(since, wait) != true)
+        if (!_deadlines.IsLate(claim.Oracle, since, wait))
             return false;
         var states = claim.Oracle.StatesSince(claim.Position).ToList();
         var keys = states.Max(state => state.In(Below(claim.Name)).Count());
         var furtherPages = keys / claim.Oracle.Limits.Min(limits => limits.MaxScanItems);
         // A read that the Clerk has begun for other waiters comes first, and each compaction restarts a read.
         var reads = 1 + states.DistinctBy(state => state.Oldest).Count();
-        return _deadlines.IsLate(since, wait + (_deadlines.PageTime * furtherPages * reads));
+        return _deadlines.IsLate(claim.Oracle, since, wait + (_deadlines.PageTime * furtherPages * reads));
     }
 
     /// <summary>The token must be the revision that made the owner's key, and all earlier keys must be gone.</summary>
@@ -228,7 +233,7 @@ internal sealed class LockOperations
             var due = lease.PromisedAt!.Value + (claim.Ttl * 4 / 5);
             job.Require(job.Now < due, Loss, "still holds it, although no renewal was answered for 4/5 of its time");
             job.Require(
-                lease.EndedAt is not { } ended || _deadlines?.IsLate(ended, claim.Ttl / 3) != true, Loss,
+                lease.EndedAt is not { } ended || !_deadlines.IsLate(claim.Oracle, ended, claim.Ttl / 3), Loss,
                 "still holds it, although a renewal must have found its lease gone");
             if (job.Now >= end || job.Now >= due)
                 break;
@@ -239,7 +244,7 @@ internal sealed class LockOperations
         var isLost = !held.IsHeld;
         var isOverdue = claim.Oracle.ClocksSkip || job.Now >= lease.PromisedAt + (claim.Ttl * 4 / 5);
         job.Require(
-            !isLost || job.Connection.IsDisposed || lease.IsAttacked || (_deadlines is not { IsFaultFree: true }
+            !isLost || job.Connection.IsDisposed || lease.IsAttacked || (!_deadlines.IsFaultFree
                 && (lease.EndedAt is not null || isOverdue)),
             "a lock is not lost without a reason", "has lost it");
         if (!isLost && !claim.IsInCrowd && job.Draw.OneIn(16))

@@ -29,11 +29,12 @@ internal sealed class OperationMix
     /// <param name="configuration">The settings of the seed.</param>
     /// <param name="group">The group that clients name.</param>
     /// <param name="store">The checks of the store.</param>
-    /// <param name="deadlines">Says what is late; null: nothing is in this store.</param>
+    /// <param name="deadlines">Says what is late.</param>
+    /// <param name="leaders">The leaders of the store; null if it has shards, or is a side group.</param>
     /// <param name="tally">Another service on the nodes; null: there is none.</param>
     public OperationMix(
-        SimCluster cluster, SeedConfiguration configuration, KnownGroup group, CheckedStore store, Deadlines? deadlines,
-        TallyService? tally)
+        SimCluster cluster, SeedConfiguration configuration, KnownGroup group, CheckedStore store, Deadlines deadlines,
+        Leaderships? leaders, TallyService? tally)
     {
         _cluster = cluster;
         _configuration = configuration;
@@ -60,7 +61,7 @@ internal sealed class OperationMix
         _weightsWithoutRoot = WithoutRoot();
         _weights =
         [
-            .. configuration.Operations is { } settings ? Everything(settings, deadlines) : Plain(mix),
+            .. configuration.Operations is { } settings ? Everything(settings, leaders) : Plain(mix),
             (moves, _shards.ReadAsync), (moves, _shards.JoinAsync), (moves, _shards.LeaveAsync),
             (2 * moves, _shards.MoveAsync), (moves / 3, _shards.BalanceAsync),
             (moves / 3, ShardOperations.IntrudeAsync),
@@ -135,9 +136,9 @@ internal sealed class OperationMix
         (4, LeaseOperations.ReadAsync),
     ];
 
-    private Weights Everything(OperationSettings settings, Deadlines? deadlines)
+    private Weights Everything(OperationSettings settings, Leaderships? leaders)
     {
-        var servers = new AdministrationOperations(_cluster, _configuration, deadlines);
+        var servers = new AdministrationOperations(_cluster, _configuration, leaders);
         var leases = settings.Leases;
         var locks = Math.Max(settings.Locks, settings.HasCrowdedClerks ? 1 : 0);
         var administration = settings.Administration;
@@ -157,7 +158,7 @@ internal sealed class OperationMix
             (2 * administration, servers.TransferAsync), (2 * administration, servers.GetMembersAsync),
             (3 * administration, servers.GetStatusAsync), (2 * administration, servers.ReadSnapshotAsync),
             (administration, servers.IntrudeAsync), (administration, _shards.ReadAsync),
-            (deadlines is not null && settings.ChangesMembers ? 5 : 0, servers.ChangeMembersAsync),
+            (leaders is not null && settings.ChangesMembers ? 5 : 0, servers.ChangeMembersAsync),
             (settings.Updates, UpdateOperations.UpdateAsync),
             (settings.DropsWaiters ? 4 * locks : 0, Locks.DropWaiterAsync),
             (settings.LosesAnswers ? 15 : 0, new DoubtOperations(_cluster, _configuration).WriteAsync),

@@ -5,8 +5,8 @@ using RaftKv.Sim.Checks;
 namespace RaftKv.Sim.Clients;
 
 /// <summary>Watches ranges, one step at a time or as a stream.</summary>
-/// <param name="deadlines">Says what is late; null: nothing is in this store.</param>
-internal sealed class WatchOperations(Deadlines? deadlines)
+/// <param name="deadlines">Says what is late.</param>
+internal sealed class WatchOperations(Deadlines deadlines)
 {
     private const string InTime = WaitingRequests.InTime;
     private const string Once = "a watch reports every change once";
@@ -19,9 +19,10 @@ internal sealed class WatchOperations(Deadlines? deadlines)
         var events = await job.CallAsync(
             KvRequest.Watch(range, from, wait), () => job.Clerk.ReadEventsAsync(range, from, wait, job.Token),
             (answer, result) => answer == result.Events);
-        var (first, at) = job.Store.OracleOf(range).Changes(range, from).FirstOrDefault();
-        var isLate = first is not null && deadlines?.IsLate(at > job.Began ? at : job.Began) == true;
-        if (isLate || deadlines?.IsLate(job.Began, wait) == true)
+        var oracle = job.Store.OracleOf(range);
+        var (first, at) = oracle.Changes(range, from).FirstOrDefault();
+        var isLate = first is not null && deadlines.IsLate(oracle, at > job.Began ? at : job.Began);
+        if (isLate || deadlines.IsLate(oracle, job.Began, wait))
             job.Require(false, InTime, $"a watch of {CallText.Of(range)} from revision {from} gets "
                 + $"{events.Changes.Count} changes after {World.Seconds.Duration(job.Now - job.Began)}");
     }
@@ -49,7 +50,7 @@ internal sealed class WatchOperations(Deadlines? deadlines)
                 var committed = due.TryDequeue(out var change) ? CallText.Of(change.Event) : "no further change";
                 if (told != committed)
                     job.Require(false, Once, $"gets {CallText.Difference(told, committed)}");
-                if (deadlines?.IsLate(change.At > asked ? change.At : asked) == true)
+                if (deadlines.IsLate(oracle, change.At > asked ? change.At : asked))
                     job.Require(false, InTime, $"gets {told} after {World.Seconds.Duration(job.Now - change.At)}");
                 if (pauses-- > 0)
                     await job.WaitAsync(job.Draw.Time(0, 3), job.Token);

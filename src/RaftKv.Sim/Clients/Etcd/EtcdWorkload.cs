@@ -125,14 +125,10 @@ internal sealed class EtcdWorkload : IWorkload
         // After another failure, the witness may lack changes.
         if (_world.Failure is not null || JudgeHistory() is null)
             return;
-        if (_notes.Settings.HasFinalChecks)
-        {
-            _run.Check("permissions and streams", RunFinalChecks);
-            _run.Check("a good client beside a slow one", RunGoodClient);
-        }
-
+        Checks.SeedChecks.EtcdStreams.Run(_run, _notes.Configuration, RunFinalChecks);
+        Checks.SeedChecks.GoodClient.Run(_run, _notes.Configuration, RunGoodClient);
         if (_notes.Calls.FindLast(call => call.Response is SnapshotResponse) is { } snapshot)
-            _run.Check("the import of an etcd snapshot", new MoveCheck(_run, snapshot).Run);
+            _run.Check(Checks.SeedChecks.EtcdImport.Name, new MoveCheck(_run, snapshot).Run);
     }
 
     /// <summary>Judges the calls so far, because a restore is about to undo some of them.</summary>
@@ -181,7 +177,7 @@ internal sealed class EtcdWorkload : IWorkload
     /// <returns>The end of an order that explains the calls since the last restore; null if there is none.</returns>
     private Instant? JudgeHistory()
     {
-        _run.NoteCheck("the etcd API against the oracle");
+        _run.NoteCheck(Checks.SeedChecks.EtcdOracle.Name);
         var calls = _notes.Calls.FindAll(call => call.CalledTicks > _notes.Members.ReplacedTicks);
         var judgement = AlarmCheck.Run(calls, _notes.Space) is { } wrong ? new Judgement(wrong) : Judgement.Of(
             [.. AlarmCheck.WithoutRefusals(calls, _notes.Space)], _witness.Changes, _notes.Configuration,

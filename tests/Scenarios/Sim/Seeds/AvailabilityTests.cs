@@ -42,6 +42,23 @@ public sealed class AvailabilityTests
         Assert.InRange(result.LongestWait!.Value, 10, 11);
     }
 
+    /// <summary>The first fault comes after two to three timeouts, and then the first call has ten more.</summary>
+    [Fact]
+    public void The_founding_and_the_first_fault_do_not_share_one_limit()
+    {
+        var schedule = SchedulesWith(seed => seed is { Availability.FaultyVoters: > 0, Shards: > 0 }).First();
+        var timeout = schedule.Configuration.ElectionTimeout;
+
+        var result = Run(schedule, (_, cluster) =>
+        {
+            foreach (var host in cluster.Hosts)
+                host.DiskFaults.HangsUntilTicks = (timeout * 20).Ticks;
+        });
+
+        Assert.Equal(AvailabilityCheck.Property, result.Property);
+        Assert.InRange(TimeSpan.FromTicks(result.FailedAtTicks!.Value) / timeout, 11.5, 13.5);
+    }
+
     [Theory]
     [InlineData(13, true)]
     [InlineData(15, false)]

@@ -1,0 +1,283 @@
+using RaftKv.Sim.Checks.Etcd;
+using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Faults;
+using RaftKv.Sim.Procedures;
+using RaftKv.Sim.Seeds;
+using RaftKv.Sim.Settings;
+using static RaftKv.Sim.Settings.FaultTraits;
+using static RaftKv.Sim.Settings.FeatureTraits;
+using Exclusion = RaftKv.Sim.Checks.SeedCheck.Exclusion;
+using Share = RaftKv.Sim.Checks.SeedCheck.Share;
+
+namespace RaftKv.Sim.Checks;
+
+/// <summary>
+/// Says which seeds each check judges. A test requires that a check meets every feature that it does not exclude here,
+/// and another one writes this list into the README.
+/// </summary>
+internal static class SeedChecks
+{
+    private const string NotBuilt = "nobody has built the pair";
+
+    // Parts of features, which only checks tell apart.
+    private static readonly Trait _tally = new("another state machine", seed => seed.Operations is { HasTally: true });
+
+    private static readonly Trait _operatorWithFlags = new(
+        "an operator with etcd's flags", seed => seed.Operator is { UsesEtcdFlags: true });
+
+    private static readonly Exclusion _otherClients = new([EtcdClients, Class], "their clients replace the Clerks");
+    private static readonly Exclusion _users = new([FeatureTraits.ClerkUsers], "its own Clerk has no certificate");
+    private static readonly Share _inspected = new("a quarter", seed => seed.Inspects);
+    private static readonly Share _finalChecks = new("a third", seed => seed.Etcd is { HasFinalChecks: true });
+
+    private static readonly Exclusion[] _besideFinalChecks =
+        [new([Operator, LostDirectories, SteadyClient, Hours], NotBuilt)];
+
+    private static readonly Exclusion[] _besideLargeStore =
+        [_users, new([Operator, Hours, SlowConnects, _tally], NotBuilt)];
+
+    public static SeedCheck Invariants { get; } = new(
+        "Raft's invariants", typeof(ClusterChecks),
+        "Raft's invariants hold after every step, in every group. Leases stand still without a leader")
+    {
+        JudgesOwnPlans = true,
+        Excludes = [new([SeedCheck.Embedded], "the public calls that start those nodes take no observer")],
+    };
+
+    public static SeedCheck Beliefs { get; } = new(
+        "beliefs and bounds", typeof(ServerBeliefs), "The servers' beliefs are true, and they keep to their bounds")
+    {
+        DrawnBy = new("all that test the servers", seed => seed.ChecksState),
+    };
+
+    public static SeedCheck Recovery { get; } = new(
+        "recovery", typeof(Simulation), "After the faults, the clients get their answers and the logs agree");
+
+    public static SeedCheck Clerks { get; } = new(
+        "Clerks against the oracle", typeof(CheckedStore),
+        "Each answer, watch event, expiry of a lease and owner of a lock agrees with the oracle")
+    {
+        Excludes = [_otherClients, new([FeatureTraits.ClerkUsers], "the next check includes this one")],
+    };
+
+    public static SeedCheck Permissions { get; } = new(
+        "Clerks and permissions against the oracle", typeof(ClerkUsers),
+        "The same, and a request is denied exactly when the oracle denies it")
+    {
+        Needs = FeatureTraits.ClerkUsers,
+    };
+
+    public static SeedCheck Linearizability { get; } = new(
+        "linearizability", typeof(CheckedHistory),
+        "The checker finds an order that explains the answers, until a restore or a recovery")
+    {
+        Excludes =
+        [
+            _otherClients, new([EveryOperation], "the checker knows only the plain mix"),
+            new([Shards], "the checker knows no requests that span shards"),
+        ],
+    };
+
+    public static SeedCheck Deadlines { get; } = new(
+        "deadlines without faults", typeof(Clients.Deadlines),
+        "A watch gets its event, a waiter its lock and a lease its end within two election timeouts, also on shards. "
+        + "Side groups restart all the time, so only the store beside them is timed")
+    {
+        Needs = PunctualCalls,
+    };
+
+    public static SeedCheck Metrics { get; } = new(
+        "the leader's metrics", typeof(ServerMetrics), "The metrics count the keys, leases and entries of the oracle")
+    {
+        Excludes = [_otherClients, new([Shards], NotBuilt)],
+        SkippedIf = "the cluster is not at rest",
+    };
+
+    public static SeedCheck EtcdOracle { get; } = new(
+        "the etcd API against the oracle", typeof(Judgement),
+        "The oracle gives the same answers in some order of the calls. Watches and snapshots have exactly its changes")
+    {
+        Needs = EtcdClients,
+    };
+
+    public static SeedCheck EtcdStreams { get; } = new(
+        "permissions and streams", typeof(Clients.Etcd.EtcdFinalChecks),
+        "A user who lacks one permission is denied each call that needs it. Streams respond, and tokens end")
+    {
+        Needs = EtcdClients,
+        DrawnBy = _finalChecks,
+        Excludes = _besideFinalChecks,
+    };
+
+    public static SeedCheck GoodClient { get; } = new(
+        "a good client beside a slow one", typeof(Clients.Etcd.GoodClientCheck),
+        "A good client is served at the first attempt, in a full store and beside a client that reads nothing")
+    {
+        Needs = EtcdClients,
+        DrawnBy = _finalChecks,
+        Excludes = _besideFinalChecks,
+    };
+
+    public static SeedCheck EtcdImport { get; } = new(
+        "the import of an etcd snapshot", typeof(Clients.Etcd.MoveCheck),
+        "A new cluster begins with the store of that snapshot")
+    {
+        Needs = EtcdClients,
+        SkippedIf = "no client has saved a snapshot",
+    };
+
+    public static SeedCheck ReplicatedClass { get; } = new(
+        "the replicated class", typeof(ClassHistory),
+        "All servers repeat the commands and timers of a class with the same results, also from their files")
+    {
+        Needs = Class,
+    };
+
+    public static SeedCheck EmptyDirectories { get; } = new(
+        "Start=Auto", typeof(Clients.AutoStart),
+        "A server that has lost its data never starts, and a new one waits under an unused id")
+    {
+        Needs = FeatureTraits.AutoStart,
+    };
+
+    public static SeedCheck LastVersion { get; } = new(
+        "a last version", typeof(VersionPauses), "A version whose check takes several timeouts begins after one check")
+    {
+        Needs = Class,
+        DrawnBy = new("about half", seed => seed.Class is { DeploysAtEnd: true, VersionWork.Ticks: > 0 }),
+        Excludes =
+        [
+            new([Operator, SteadyClient], "their operator deploys the versions"),
+            new([LostDirectories, FastFailovers, HeldReplies, Hours], "these scripts count on calm servers"),
+        ],
+    };
+
+    public static SeedCheck Procedures { get; } = new(
+        "the operator's procedures", typeof(OperatorProcedures),
+        "Backups, restores, repairs, upgrades and moves of shards keep the promises of the manual")
+    {
+        Needs = Operator,
+    };
+
+    public static SeedCheck Availability { get; } = new(
+        "availability", typeof(AvailabilityCheck), "A healthy majority serves a call within ten election timeouts")
+    {
+        Needs = SteadyClient,
+    };
+
+    public static SeedCheck Protocol { get; } = new(
+        "the protocol", typeof(PortTap),
+        "A node answers each request once, welcomes no stranger, and sends an older release only what that can read")
+    {
+        DrawnBy = _inspected,
+    };
+
+    public static SeedCheck DamagedCopy { get; } = new(
+        "a damaged copy", typeof(DamagedCopyCheck),
+        "A damaged copy of a node's first directory is refused, unless it yields the same state")
+    {
+        DrawnBy = _inspected,
+        SkippedIf = "the drawn node is down or has another directory",
+    };
+
+    public static SeedCheck Latency { get; } = new(
+        "latency without faults", typeof(CalmCheck),
+        "With fast links and disks, no read, commit or transfer waits for a timer. A Clerk leaves a hanging leader")
+    {
+        DrawnBy = _inspected,
+        Excludes =
+        [
+            _users, new([SlowConnects], "its Clerk must connect quickly"),
+            new([Operator, EtcdClients, Shards], NotBuilt),
+        ],
+        SkippedIf = "there are fewer than three voters, or a member does not follow the leader",
+    };
+
+    public static SeedCheck Stop { get; } = new(
+        "an orderly stop", typeof(OrderlyStop), "A node that stops leaves no call, timer, connection, file or memory")
+    {
+        DrawnBy = _inspected,
+    };
+
+    public static SeedCheck Leaks { get; } = new(
+        "leaks", typeof(Census), "At rest, no collection of a node has more items than its machines and groups explain")
+    {
+        DrawnBy = new("a quarter: the focus `parts`", seed => seed.ChecksLeaks),
+        Excludes = [new([_operatorWithFlags], "the operator attaches new services to a node for each call")],
+    };
+
+    public static SeedCheck Spans { get; } = new(
+        "request traces", typeof(SpanCheck), "Each span of a server continues the trace of a client")
+    {
+        DrawnBy = new("a tenth, and a third of those with a class", seed => seed.TracesRequests),
+    };
+
+    public static SeedCheck StoreAlone { get; } = new(
+        "the store alone", typeof(StoreAloneCheck),
+        "A store without a cluster agrees with the oracle at the edges of its limits, in views and after snapshots")
+    {
+        DrawnBy = new("half", seed => seed.ChecksStoreAlone),
+    };
+
+    public static SeedCheck Shrinking { get; } = new(
+        "the disk of deleted data", typeof(ShrinkCheck),
+        "After a large deletion, a compaction and a power loss, the files of each member shrink by themselves")
+    {
+        DrawnBy = new("a few in a hundred", seed => seed.ChecksShrinking && ShrinkCheck.FitsLimitsOf(seed)),
+        Excludes =
+        [
+            _users, new([FullStore], "its data does not fit into their quota"),
+            new([Operator, Hours, SlowConnects, EtcdClients, Class, Shards, SideGroups], NotBuilt),
+        ],
+        SkippedIf = "the store is not small",
+    };
+
+    public static SeedCheck CatchUp { get; } = new(
+        "the catch-up of a large store", typeof(CatchUpCheck),
+        "A follower catches up under writes with at most two snapshots, and gets no vote during a restore")
+    {
+        DrawnBy = new("a few in a hundred", seed => seed is { ChecksCatchUp: true, Sizes.SpilledStates: > 0 }),
+        Excludes = _besideLargeStore,
+        SkippedIf = LargeStore.Obstacles,
+    };
+
+    public static SeedCheck RollingRestart { get; } = new(
+        "a rolling restart of a large store", typeof(RollingRestartCheck),
+        "A follower and the leader restart in order under writes, and need no snapshot")
+    {
+        DrawnBy = new("a few in a hundred", seed => seed is { ChecksRollingRestart: true, Sizes.SpilledStates: > 0 }),
+        Excludes = _besideLargeStore,
+        SkippedIf = LargeStore.Obstacles,
+    };
+
+    public static SeedCheck Throughput { get; } = new(
+        "work behind a bottleneck", typeof(BottleneckSimulation),
+        "Calls, terms and bytes keep to what a slow link or disk allows, and the answers agree with the log")
+    {
+        Needs = Bottleneck,
+        JudgesOwnPlans = true,
+    };
+
+    public static SeedCheck Disks { get; } = new(
+        "the manual's disks", typeof(FixedDiskSimulation),
+        "A store is refused only when two snapshots and the log exceed a majority's disks. It grows after deletions")
+    {
+        Needs = FixedDisks,
+        JudgesOwnPlans = true,
+    };
+
+    public static SeedCheck Programs { get; } = new(
+        "nodes in a user's programs", typeof(EmbeddedSimulation),
+        "Such nodes keep their writes, their incarnation and their users. A fault stops only its own group")
+    {
+        Needs = SeedCheck.Embedded,
+        JudgesOwnPlans = true,
+    };
+
+    /// <summary>All checks, in the order of this file.</summary>
+    public static IEnumerable<SeedCheck> All => typeof(SeedChecks).GetProperties()
+        .Where(property => property.PropertyType == typeof(SeedCheck))
+        .OrderBy(property => property.MetadataToken)
+        .Select(property => (SeedCheck)property.GetValue(null)!);
+}

@@ -1,0 +1,59 @@
+using RaftKv.Rigs;
+using RaftKv.Sim.Checks;
+
+namespace RaftKv.RepositoryTests.Documents.Reference;
+
+/// <summary>Writes the tables that lead from the output of a seed to the code of its checks.</summary>
+internal static class CheckTables
+{
+    public const string Page = "src/RaftKv.Sim/Checks/README.md";
+
+    /// <summary>More files are named by their folders.</summary>
+    private const int MostFiles = 4;
+
+    /// <summary>Replaces the tables in the text of the page.</summary>
+    public static string Into(string page)
+    {
+        var withChecks = Replace(page, ["check", "demands", "seeds", "left out"], SeedChecks.All.Select(RowOf));
+        var properties = PropertyIndex.Read().Select(each => new[] { Markdown.Code(each.Key), PlacesOf(each.Value) });
+        return Replace(withChecks, ["property", "checked in"], properties);
+    }
+
+    private static string Replace(string page, string[] header, IEnumerable<string[]> rows)
+    {
+        var start = page.IndexOf($"| {string.Join(" | ", header)} |", StringComparison.Ordinal);
+        var end = page.IndexOf("\n\n", start, StringComparison.Ordinal);
+        var table = Markdown.Table(header, rows).TrimEnd('\n');
+        return page[..start] + table + (end < 0 ? "\n" : page[end..]);
+    }
+
+    private static string[] RowOf(SeedCheck check)
+    {
+        var file = Repository.Sources.Single(path => path.StartsWith(PropertyIndex.Simulator, StringComparison.Ordinal)
+            && Path.GetFileName(path) == $"{check.Code.Name}.cs");
+        var link = $"[{check.Name}](../{file[PropertyIndex.Simulator.Length..]})";
+        var share = check.DrawnBy?.Text ?? "all";
+        var seeds = check.Needs is null ? share : $"{check.Needs.Name}: {share}";
+        List<string> omissions =
+            [.. check.Excludes.Select(each => $"{string.Join(", ", each.Traits.Select(t => t.Name))}: {each.Reason}")];
+        if (check.SkippedIf is not null)
+            omissions.Add($"if {check.SkippedIf}");
+        return [link, check.Demand, seeds, string.Join("<br>", omissions)];
+    }
+
+    private static string PlacesOf(SortedSet<string> files)
+    {
+        var places = files.Count <= MostFiles ? files.Select(ShortNameOf) : files.Select(FolderOf).Distinct();
+        return string.Join(", ", places.Select(Markdown.Code));
+    }
+
+    /// <summary>The name of a file, if no other file has it.</summary>
+    private static string ShortNameOf(string file)
+    {
+        var name = Path.GetFileName(file);
+        return Repository.Sources.Count(other => Path.GetFileName(other) == name) == 1 ? name : FolderOf(file) + name;
+    }
+
+    private static string FolderOf(string file) =>
+        file[..(file.LastIndexOf('/') + 1)].Replace(PropertyIndex.Simulator, "", StringComparison.Ordinal);
+}
