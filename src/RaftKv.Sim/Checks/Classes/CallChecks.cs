@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
 {
-    public const string Input = "a class's time never goes back, and its chance never repeats";
+    public const string Input = "a class's time never goes back, and its random numbers never repeat";
 
     private const string Copy = "a server that has just loaded its snapshot";
 

@@ -1,5 +1,6 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Checks;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using Xunit;
 

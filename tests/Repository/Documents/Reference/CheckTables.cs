@@ -8,15 +8,11 @@ internal static class CheckTables
 {
     public const string Page = "src/RaftKv.Sim/Checks/README.md";
 
-    /// <summary>More files are named by their folders.</summary>
-    private const int MostFiles = 4;
-
     /// <summary>Replaces the tables in the text of the page.</summary>
     public static string Into(string page)
     {
         var withChecks = Replace(page, ["check", "demands", "seeds", "left out"], SeedChecks.All.Select(RowOf));
-        var properties = PropertyIndex.Read().Select(each => new[] { Markdown.Code(each.Key), PlacesOf(each.Value) });
-        return Replace(withChecks, ["property", "checked in"], properties);
+        return Replace(withChecks, ["property", "checked in"], PropertyIndex.Read().Select(RowOf));
     }
 
     private static string Replace(string page, string[] header, IEnumerable<string[]> rows)
@@ -41,19 +37,17 @@ internal static class CheckTables
         return [link, check.Demand, seeds, string.Join("<br>", omissions)];
     }
 
-    private static string PlacesOf(SortedSet<string> files)
+    private static string[] RowOf(KeyValuePair<string, SortedSet<string>> property)
     {
-        var places = files.Count <= MostFiles ? files.Select(ShortNameOf) : files.Select(FolderOf).Distinct();
-        return string.Join(", ", places.Select(Markdown.Code));
+        var name = property.Key.Contains('`') ? $"`` {property.Key} ``" : Markdown.Code(property.Key);
+        return [name, string.Join(", ", property.Value.Select(ShortNameOf).Select(Markdown.Code))];
     }
 
     /// <summary>The name of a file, if no other file has it.</summary>
     private static string ShortNameOf(string file)
     {
         var name = Path.GetFileName(file);
-        return Repository.Sources.Count(other => Path.GetFileName(other) == name) == 1 ? name : FolderOf(file) + name;
+        var isUnique = Repository.Sources.Count(other => Path.GetFileName(other) == name) == 1;
+        return isUnique ? name : file.Replace(PropertyIndex.Simulator, "", StringComparison.Ordinal);
     }
-
-    private static string FolderOf(string file) =>
-        file[..(file.LastIndexOf('/') + 1)].Replace(PropertyIndex.Simulator, "", StringComparison.Ordinal);
 }

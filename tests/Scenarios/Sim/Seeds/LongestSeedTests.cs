@@ -1,4 +1,5 @@
 using RaftKv.Sim;
+using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using Xunit;
 
