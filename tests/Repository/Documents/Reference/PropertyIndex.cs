@@ -33,7 +33,7 @@ internal static partial class PropertyIndex
             || file.StartsWith("src/RaftKv/Consensus/", StringComparison.Ordinal)
             || file is "src/RaftKv.Sim.Engine/World/Scheduler.cs");
 
-    /// <summary>A text is a property if a report explains it, or if the code passes it where a property goes.</summary>
+    /// <summary>A text is a property if a report explains it, or if the code passes it as one.</summary>
     private static IEnumerable<(string Property, string? Constant)> PropertiesIn(string file, string code)
     {
         var passed = Argument().Matches(code).Select(match => match.Groups[1].Value).ToHashSet();
@@ -60,6 +60,7 @@ internal static partial class PropertyIndex
 
     private static bool IsList(string file) => Path.GetFileName(file) is "Promise.cs" or "EtcdProperties.cs";
 
+    /// <summary>A text in quotes, with the name of its constant if it has one.</summary>
     [GeneratedRegex(
         @"(?:(?<public>public )?(?:const string|Promise) (?<constant>\w+) = (?:new\(\s*)?)?"
         + """(?<!\$)"(?<text>[\w `'=<,.-]+)"(?=[,;)\s])""")]
@@ -67,6 +68,7 @@ internal static partial class PropertyIndex
 
     /// <summary>The first of several arguments of a failure, or the second of three of a requirement.</summary>
     [GeneratedRegex(
-        """(?:(?:Fail|Violated|ViolationException)\(\s*|Require\([^;"]*?,\s*)("[^"]+"|[A-Z]\w+),\s*(?:\$?"(?!")|\w+\))""")]
+        """(?:(?:Fail|Violated|ViolationException)\(\s*|Require\([^;"]*?,\s*)"""
+        + """("[^"]+"|[A-Z]\w+),\s*(?:\$?"(?!")|\w+\))""")]
     private static partial Regex Argument();
 }

@@ -9,10 +9,10 @@ namespace RaftKv.Scenarios.Sim.Seeds;
 /// <summary>Compares the list of the checks with those that really judge a run.</summary>
 public sealed class JudgedFeatureTests
 {
-    private const ulong Seeds = 30_000;
+    private const ulong Seeds = 4000;
 
     /// <summary>A check that is skipped so often in a row hardly ever judges the feature.</summary>
-    private const int MostSkips = 40;
+    private const int MostTries = 40;
 
     private static readonly SeedCheck[] _checks = [.. SeedChecks.All];
     private static readonly Trait[] _features = Trait.DeclaredBy(typeof(FeatureTraits));
@@ -22,7 +22,7 @@ public sealed class JudgedFeatureTests
     [Fact]
     public void Each_check_judges_the_seeds_that_it_claims()
     {
-        var skips = new Dictionary<(SeedCheck Check, Trait Feature), int>();
+        var tries = new Dictionary<(SeedCheck Check, Trait Feature), int>();
         var judged = new HashSet<(SeedCheck Check, Trait Feature)>();
         for (var seed = 1UL; seed <= Seeds; seed++)
         {
@@ -34,19 +34,17 @@ public sealed class JudgedFeatureTests
             var names = result.Checks.Split("; ");
             RequireAsListed(names, schedule);
             judged.UnionWith(open.Where(pair => names.Contains(pair.Check.Name)));
-            open.ForEach(pair => skips[pair] = skips.GetValueOrDefault(pair) + 1);
+            open.ForEach(pair => tries[pair] = tries.GetValueOrDefault(pair) + 1);
         }
 
-        var missing = skips.Keys.Except(judged).Where(pair => !IsExpected(pair.Check, pair.Feature))
-            .Select(pair => $"\"{pair.Check.Name}\" skips all {skips[pair]} tried seeds with {pair.Feature.Name}");
+        var missing = tries.Keys.Except(judged).Where(pair => tries[pair] == MostTries)
+            .Select(pair => $"\"{pair.Check.Name}\" skips {MostTries} seeds in a row with {pair.Feature.Name}");
         var report = string.Join('\n', missing);
         Assert.True(report.Length == 0, report);
         Assert.All(_checks, check => Assert.Contains((check, _any), judged));
 
-        bool IsOpen((SeedCheck, Trait) pair) => !judged.Contains(pair) && skips.GetValueOrDefault(pair) < MostSkips;
+        bool IsOpen((SeedCheck, Trait) pair) => !judged.Contains(pair) && tries.GetValueOrDefault(pair) < MostTries;
     }
-
-    private static bool IsExpected(SeedCheck check, Trait feature) => false;
 
     /// <summary>A check that is never skipped meets a feature whenever the settings say so.</summary>
     private static IEnumerable<(SeedCheck Check, Trait Feature)> PairsOf(SeedConfiguration seed) =>

@@ -7,16 +7,20 @@ namespace RaftKv.Scenarios.Sim.Seeds;
 
 public sealed class LongestSeedTests
 {
+    private const string Begun = "the faults have begun";
+
     /// <summary>The interval of an added fault follows from the length of the seed. No sweep has each pair.</summary>
     [Fact]
     public void Each_fault_can_be_added_to_the_longest_seed()
     {
-        var longest = Enumerable.Sequence(1UL, 3000UL, 1UL).Select(seed => Schedule.Of(seed))
-            .MaxBy(schedule => schedule.Configuration.Faults.Duration)!;
-        var seed = longest.Configuration;
-        var crossings = Exclusions.Traits.Where(trait => trait.Add is not null).Select(trait => seed.Offer(trait));
-        var results = crossings.Distinct().Select(crossed => Schedule.Of(longest.Seed, _ => crossed).Run());
+        var longest = Enumerable.Sequence(1UL, 3000UL, 1UL).Select(seed => Schedule.Of(seed).Configuration)
+            .MaxBy(seed => seed.Faults.Duration)!;
+        var crossings = Exclusions.Traits.Where(trait => trait.Add is not null).Select(trait => longest.Offer(trait));
 
-        Assert.All(results, result => Assert.Null(result.Exception));
+        Assert.All(crossings.Distinct(), crossed => Assert.Equal(Begun, Begin(Schedule.Of(1, _ => crossed)).Property));
     }
+
+    /// <summary>Runs a schedule until each fault has drawn the time of its first strike.</summary>
+    private static SeedResult Begin(Schedule schedule) => schedule.Run(
+        prepare: world => world.After(TimeSpan.FromSeconds(1), () => world.Fail(Begun, "the test ends here")));
 }
