@@ -81,6 +81,29 @@ public sealed class HeldResourceTests
         Assert.Equal(1, cluster.Leader.StateMachine.LeaseCount);
     });
 
+    [Fact]
+    public void A_waiter_gets_its_lock_although_the_revision_of_its_watch_is_compacted() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 1) { HasOwnHosts = true };
+        await cluster.StartAsync();
+        var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = [cluster.AddressOf(1)] };
+        using var clerk = new Clerk(rig.Platform, options);
+        var held = await clerk.LockAsync("lock", _ttl);
+        var waiter = clerk.LockAsync("lock", _ttl).AsTask();
+        await rig.SleepAsync(options.AttemptTimeout);
+        await clerk.PutAsync("other", "1");
+        await clerk.PutAsync("other", "2");
+        await clerk.ExecuteAsync(KvRequest.Compact(cluster.Leader.StateMachine.Revision));
+
+        // The waiter sends its watch again, with the old revision.
+        rig.World.Network.BreakConnections(rig.Host.Index, cluster.HostOf(cluster.Leader).Index);
+        await rig.SleepAsync(options.AttemptTimeout);
+        await held.DisposeAsync();
+        await rig.SleepAsync(options.AttemptTimeout);
+
+        Assert.True(waiter.IsCompletedSuccessfully);
+    });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
