@@ -4,9 +4,9 @@ namespace RaftKv.Sim.Checks;
 
 /// <summary>A check that judges only some seeds. <see cref="SeedChecks"/> lists them all.</summary>
 /// <param name="Name">Its name in the line "checked:" of a replay.</param>
-/// <param name="Code">The type in which a reader should begin.</param>
+/// <param name="File">The name of the file in which a reader should begin.</param>
 /// <param name="Demand">What it demands, as a sentence.</param>
-internal sealed record SeedCheck(string Name, Type Code, string Demand)
+internal sealed record SeedCheck(string Name, string File, string Demand)
 {
     /// <summary>These seeds use none of their other features, so the <see cref="Exclusions"/> lack them.</summary>
     public static Trait Embedded { get; } = new("embedded nodes", seed => seed.Embedded is not null);

@@ -1,9 +1,3 @@
-using RaftKv.Sim.Checks.Etcd;
-using RaftKv.Sim.Clients;
-using RaftKv.Sim.Cluster;
-using RaftKv.Sim.Faults;
-using RaftKv.Sim.Procedures;
-using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using static RaftKv.Sim.Settings.FaultTraits;
 using static RaftKv.Sim.Settings.FeatureTraits;
@@ -18,7 +12,11 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal static class SeedChecks
 {
+    /// <summary>The size of each value that <see cref="Shrinking"/> writes and deletes.</summary>
+    public const int BallastValueBytes = 16 * 1024;
+
     private const string NotBuilt = "nobody has built the pair";
+    private const string NoLargeStore = "no follower can be spared, or the store is large, in alarm or short of heap";
 
     // Parts of features, which only checks tell apart.
     private static readonly Trait _tally = new("another state machine", seed => seed.Operations is { HasTally: true });
@@ -38,7 +36,7 @@ internal static class SeedChecks
         [_users, new([Operator, Hours, SlowConnects, _tally], NotBuilt)];
 
     public static SeedCheck Invariants { get; } = new(
-        "Raft's invariants", typeof(ClusterChecks),
+        "Raft's invariants", "ClusterChecks.cs",
         "Raft's invariants hold after every step, in every group. Leases stand still without a leader")
     {
         JudgesOwnPlans = true,
@@ -46,30 +44,30 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Beliefs { get; } = new(
-        "beliefs and bounds", typeof(ServerBeliefs), "The servers' beliefs are true, and they keep to their bounds")
+        "beliefs and bounds", "ServerBeliefs.cs", "The servers' beliefs are true, and they keep to their bounds")
     {
         DrawnBy = new("all that test the servers", seed => seed.ChecksState),
     };
 
     public static SeedCheck Recovery { get; } = new(
-        "recovery", typeof(Simulation), "After the faults, the clients get their answers and the logs agree");
+        "recovery", "Simulation.cs", "After the faults, the clients get their answers and the logs agree");
 
     public static SeedCheck Clerks { get; } = new(
-        "Clerks against the oracle", typeof(CheckedStore),
+        "Clerks against the oracle", "CheckedStore.cs",
         "Each answer, watch event, expiry of a lease and owner of a lock agrees with the oracle")
     {
         Excludes = [_otherClients, new([FeatureTraits.ClerkUsers], "the next check includes this one")],
     };
 
     public static SeedCheck Permissions { get; } = new(
-        "Clerks and permissions against the oracle", typeof(ClerkUsers),
+        "Clerks and permissions against the oracle", "ClerkUsers.cs",
         "The same, and a request is denied exactly when the oracle denies it")
     {
         Needs = FeatureTraits.ClerkUsers,
     };
 
     public static SeedCheck Linearizability { get; } = new(
-        "linearizability", typeof(CheckedHistory),
+        "linearizability", "CheckedHistory.cs",
         "The checker finds an order that explains the answers, until a restore or a recovery")
     {
         Excludes =
@@ -80,7 +78,7 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Deadlines { get; } = new(
-        "deadlines without faults", typeof(Clients.Deadlines),
+        "deadlines without faults", "Deadlines.cs",
         "A watch gets its event, a waiter its lock and a lease its end within two election timeouts, also on shards. "
         + "Side groups restart all the time, so only the store beside them is timed")
     {
@@ -88,21 +86,21 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Metrics { get; } = new(
-        "the leader's metrics", typeof(ServerMetrics), "The metrics count the keys, leases and entries of the oracle")
+        "the leader's metrics", "ServerMetrics.cs", "The metrics count the keys, leases and entries of the oracle")
     {
         Excludes = [_otherClients, new([Shards], NotBuilt)],
         SkippedIf = "the cluster is not at rest",
     };
 
     public static SeedCheck EtcdOracle { get; } = new(
-        "the etcd API against the oracle", typeof(Judgement),
+        "the etcd API against the oracle", "Judgement.cs",
         "The oracle gives the same answers in some order of the calls. Watches and snapshots have exactly its changes")
     {
         Needs = EtcdClients,
     };
 
     public static SeedCheck EtcdStreams { get; } = new(
-        "permissions and streams", typeof(Clients.Etcd.EtcdFinalChecks),
+        "permissions and streams", "EtcdFinalChecks.cs",
         "A user who lacks one permission is denied each call that needs it. Streams respond, and tokens end")
     {
         Needs = EtcdClients,
@@ -111,7 +109,7 @@ internal static class SeedChecks
     };
 
     public static SeedCheck GoodClient { get; } = new(
-        "a good client beside a slow one", typeof(Clients.Etcd.GoodClientCheck),
+        "a good client beside a slow one", "GoodClientCheck.cs",
         "A good client is served at the first attempt, in a full store and beside a client that reads nothing")
     {
         Needs = EtcdClients,
@@ -120,7 +118,7 @@ internal static class SeedChecks
     };
 
     public static SeedCheck EtcdImport { get; } = new(
-        "the import of an etcd snapshot", typeof(Clients.Etcd.MoveCheck),
+        "the import of an etcd snapshot", "MoveCheck.cs",
         "A new cluster begins with the store of that snapshot")
     {
         Needs = EtcdClients,
@@ -128,21 +126,21 @@ internal static class SeedChecks
     };
 
     public static SeedCheck ReplicatedClass { get; } = new(
-        "the replicated class", typeof(ClassHistory),
+        "the replicated class", "ClassHistory.cs",
         "All servers repeat the commands and timers of a class with the same results, also from their files")
     {
         Needs = Class,
     };
 
     public static SeedCheck EmptyDirectories { get; } = new(
-        "Start=Auto", typeof(Clients.AutoStart),
+        "Start=Auto", "AutoStart.cs",
         "A server that has lost its data never starts, and a new one waits under an unused id")
     {
         Needs = FeatureTraits.AutoStart,
     };
 
     public static SeedCheck LastVersion { get; } = new(
-        "a last version", typeof(VersionPauses), "A version whose check takes several timeouts begins after one check")
+        "a last version", "VersionPauses.cs", "A version whose check takes several timeouts begins after one check")
     {
         Needs = Class,
         DrawnBy = new("about half", seed => seed.Class is { DeploysAtEnd: true, VersionWork.Ticks: > 0 }),
@@ -154,27 +152,27 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Procedures { get; } = new(
-        "the operator's procedures", typeof(OperatorProcedures),
+        "the operator's procedures", "OperatorProcedures.cs",
         "Backups, restores, repairs, upgrades and moves of shards keep the promises of the manual")
     {
         Needs = Operator,
     };
 
     public static SeedCheck Availability { get; } = new(
-        "availability", typeof(AvailabilityCheck), "A healthy majority serves a call within ten election timeouts")
+        "availability", "AvailabilityCheck.cs", "A healthy majority serves a call within ten election timeouts")
     {
         Needs = SteadyClient,
     };
 
     public static SeedCheck Protocol { get; } = new(
-        "the protocol", typeof(PortTap),
+        "the protocol", "PortTap.cs",
         "A node answers each request once, welcomes no stranger, and sends an older release only what that can read")
     {
         DrawnBy = _inspected,
     };
 
     public static SeedCheck DamagedCopy { get; } = new(
-        "a damaged copy", typeof(DamagedCopyCheck),
+        "a damaged copy", "DamagedCopyCheck.cs",
         "A damaged copy of a node's first directory is refused, unless it yields the same state")
     {
         DrawnBy = _inspected,
@@ -182,7 +180,7 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Latency { get; } = new(
-        "latency without faults", typeof(CalmCheck),
+        "latency without faults", "CalmCheck.cs",
         "With fast links and disks, no read, commit or transfer waits for a timer. A Clerk leaves a hanging leader")
     {
         DrawnBy = _inspected,
@@ -195,36 +193,36 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Stop { get; } = new(
-        "an orderly stop", typeof(OrderlyStop), "A node that stops leaves no call, timer, connection, file or memory")
+        "an orderly stop", "OrderlyStop.cs", "A node that stops leaves no call, timer, connection, file or memory")
     {
         DrawnBy = _inspected,
     };
 
     public static SeedCheck Leaks { get; } = new(
-        "leaks", typeof(Census), "At rest, no collection of a node has more items than its machines and groups explain")
+        "leaks", "Census.cs", "At rest, no collection of a node has more items than its machines and groups explain")
     {
         DrawnBy = new("a quarter: the focus `parts`", seed => seed.ChecksLeaks),
         Excludes = [new([_operatorWithFlags], "the operator attaches new services to a node for each call")],
     };
 
     public static SeedCheck Spans { get; } = new(
-        "request traces", typeof(SpanCheck), "Each span of a server continues the trace of a client")
+        "request traces", "SpanCheck.cs", "Each span of a server continues the trace of a client")
     {
         DrawnBy = new("a tenth, and a third of those with a class", seed => seed.TracesRequests),
     };
 
     public static SeedCheck StoreAlone { get; } = new(
-        "the store alone", typeof(StoreAloneCheck),
+        "the store alone", "StoreAloneCheck.cs",
         "A store without a cluster agrees with the oracle at the edges of its limits, in views and after snapshots")
     {
         DrawnBy = new("half", seed => seed.ChecksStoreAlone),
     };
 
     public static SeedCheck Shrinking { get; } = new(
-        "the disk of deleted data", typeof(ShrinkCheck),
+        "the disk of deleted data", "ShrinkCheck.cs",
         "After a large deletion, a compaction and a power loss, the files of each member shrink by themselves")
     {
-        DrawnBy = new("a few in a hundred", seed => seed.ChecksShrinking && ShrinkCheck.FitsLimitsOf(seed)),
+        DrawnBy = new("a few in a hundred", seed => seed.ChecksShrinking && TakesBallast(seed)),
         Excludes =
         [
             _users, new([FullStore], "its data does not fit into their quota"),
@@ -234,25 +232,25 @@ internal static class SeedChecks
     };
 
     public static SeedCheck CatchUp { get; } = new(
-        "the catch-up of a large store", typeof(CatchUpCheck),
+        "the catch-up of a large store", "CatchUpCheck.cs",
         "A follower catches up under writes with at most two snapshots, and gets no vote during a restore")
     {
         DrawnBy = new("a few in a hundred", seed => seed is { ChecksCatchUp: true, Sizes.SpilledStates: > 0 }),
         Excludes = _besideLargeStore,
-        SkippedIf = LargeStore.Obstacles,
+        SkippedIf = NoLargeStore,
     };
 
     public static SeedCheck RollingRestart { get; } = new(
-        "a rolling restart of a large store", typeof(RollingRestartCheck),
+        "a rolling restart of a large store", "RollingRestartCheck.cs",
         "A follower and the leader restart in order under writes, and need no snapshot")
     {
         DrawnBy = new("a few in a hundred", seed => seed is { ChecksRollingRestart: true, Sizes.SpilledStates: > 0 }),
         Excludes = _besideLargeStore,
-        SkippedIf = LargeStore.Obstacles,
+        SkippedIf = NoLargeStore,
     };
 
     public static SeedCheck Throughput { get; } = new(
-        "work behind a bottleneck", typeof(BottleneckSimulation),
+        "work behind a bottleneck", "BottleneckSimulation.cs",
         "Calls, terms and bytes keep to what a slow link or disk allows, and the answers agree with the log")
     {
         Needs = Bottleneck,
@@ -260,7 +258,7 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Disks { get; } = new(
-        "the manual's disks", typeof(FixedDiskSimulation),
+        "the manual's disks", "FixedDiskSimulation.cs",
         "A store is refused only when two snapshots and the log exceed a majority's disks. It grows after deletions")
     {
         Needs = FixedDisks,
@@ -268,7 +266,7 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Programs { get; } = new(
-        "nodes in a user's programs", typeof(EmbeddedSimulation),
+        "nodes in a user's programs", "EmbeddedSimulation.cs",
         "Such nodes keep their writes, their incarnation and their users. A fault stops only its own group")
     {
         Needs = SeedCheck.Embedded,
@@ -280,4 +278,8 @@ internal static class SeedChecks
         .Where(property => property.PropertyType == typeof(SeedCheck))
         .OrderBy(property => property.MetadataToken)
         .Select(property => (SeedCheck)property.GetValue(null)!);
+
+    /// <summary>Whether all servers take the values of the ballast, and think its deletion worth a snapshot.</summary>
+    private static bool TakesBallast(SeedConfiguration seed) => seed.Sizes.ShrunkBytes < BallastValueBytes
+        && seed.Storage is { UnlikeServers: 0, Limits.MaxValueBytes: >= BallastValueBytes };
 }

@@ -15,7 +15,7 @@ internal sealed class ShrinkCheck(SimWorld world, SimCluster cluster, SeedConfig
     public const string Property = "deleted data gives its disk back";
 
     private const int Values = 12;
-    private const int ValueBytes = 16 * 1024;
+    private const int ValueBytes = Checks.SeedChecks.BallastValueBytes;
     private const int BallastBytes = Values * ValueBytes;
 
     /// <summary>What may stay: the last log files, and less data than is worth a snapshot.</summary>
@@ -26,10 +26,6 @@ internal sealed class ShrinkCheck(SimWorld world, SimCluster cluster, SeedConfig
 
     private IEnumerable<Machine> Members =>
         cluster.Machines.Where(machine => cluster.Current.Groups[0].Members!.Find(machine.Member.Id) is not null);
-
-    /// <summary>Whether all servers take the values of the ballast, and think its deletion worth a snapshot.</summary>
-    public static bool FitsLimitsOf(SeedConfiguration seed) =>
-        seed is { Sizes.ShrunkBytes: < ValueBytes, Storage: { UnlikeServers: 0, Limits.MaxValueBytes: >= ValueBytes } };
 
     public void Run()
     {

@@ -24,9 +24,6 @@ internal sealed class LargeStore(
     /// <summary>No check needs more writes.</summary>
     public const int MostWrites = 20 * Values;
 
-    /// <summary>What makes <see cref="IsPossible"/> false.</summary>
-    public const string Obstacles = "no follower can be spared, or the store is large, in alarm or short of heap";
-
     private const int LogBytes = 6 * ValueBytes;
 
     /// <summary>A quota that holds all writes, even if it counts their history.</summary>

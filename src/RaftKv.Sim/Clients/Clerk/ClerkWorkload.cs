@@ -290,6 +290,8 @@ internal sealed class ClerkWorkload : IWorkload
         }
 
         var first = groups[0];
+        if (store.IsSharded)
+            _deadlines.AwaitMap(controller: first);
         // The servers of a side group restart in every seed.
         var deadlines = first.Id == GroupId.First ? _deadlines : new(_world, _configuration, isFaultFree: false);
         var leaders = first.Id == GroupId.First && !store.IsSharded ? _leaders : null;

@@ -1,3 +1,4 @@
+using RaftKv.Client;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -14,6 +15,9 @@ internal sealed class Deadlines(SimWorld world, SeedConfiguration configuration,
     private readonly TimeSpan _slack = configuration.ElectionTimeout * 2;
     private readonly Dictionary<StoreOracle, TimeSpan> _electedAt = [];
 
+    // When the store begins to serve; null while that is unknown.
+    private TimeSpan? _opensAt = TimeSpan.Zero;
+
     public bool IsFaultFree => isFaultFree;
 
     /// <summary>The time for one page of a scan: to the leader, from there to a majority, and back.</summary>
@@ -23,15 +27,26 @@ internal sealed class Deadlines(SimWorld world, SeedConfiguration configuration,
     public void Follow(KnownGroup group, StoreOracle oracle) =>
         group.Checks.Elected += _ => _electedAt[oracle] = world.Now;
 
+    /// <summary>A new store with shards serves when it has a map. Its nodes look for one in each timeout.</summary>
+    public void AwaitMap(KnownGroup controller)
+    {
+        _opensAt = null;
+        controller.CommandApplied += (_, command, _) =>
+        {
+            if (command.Request.Key == ShardMap.Key)
+                _opensAt ??= world.Now + configuration.ElectionTimeout;
+        };
+    }
+
     /// <summary>When the last leader of an oracle's group was elected; now, if it has had none.</summary>
     public TimeSpan ElectedAt(StoreOracle oracle) => _electedAt.GetValueOrDefault(oracle, world.Now);
 
     /// <summary>Whether something that takes a time is overdue. The time begins again with each leader.</summary>
     public bool IsLate(StoreOracle oracle, TimeSpan since, TimeSpan takes = default)
     {
-        if (!IsFaultFree)
+        if (!IsFaultFree || _opensAt is not { } opensAt)
             return false;
-        var electedAt = ElectedAt(oracle);
-        return world.Now > (since > electedAt ? since : electedAt) + takes + _slack;
+        TimeSpan[] beginnings = [since, opensAt, ElectedAt(oracle)];
+        return world.Now > beginnings.Max() + takes + _slack;
     }
 }

@@ -26,7 +26,7 @@ internal static class CheckTables
     private static string[] RowOf(SeedCheck check)
     {
         var file = Repository.Sources.Single(path => path.StartsWith(PropertyIndex.Simulator, StringComparison.Ordinal)
-            && Path.GetFileName(path) == $"{check.Code.Name}.cs");
+            && Path.GetFileName(path) == check.File);
         var link = $"[{check.Name}](../{file[PropertyIndex.Simulator.Length..]})";
         var share = check.DrawnBy?.Text ?? "all";
         var seeds = check.Needs is null ? share : $"{check.Needs.Name}: {share}";
