@@ -8,6 +8,9 @@ namespace RaftKv.Consensus;
 /// <param name="ReclaimableBytes">What the node frees by itself when it needs to.</param>
 internal sealed record DiskSpace(long FreeBytes, long NeededBytes, long ReclaimableBytes)
 {
+    /// <summary>Whether the disk has the space for so much more data, and for that data in the next snapshot.</summary>
+    public bool Takes(long bytes) => FreeBytes + ReclaimableBytes - NeededBytes > 2 * bytes;
+
     /// <summary>Formats a size for the operator, such as "41 MB".</summary>
     public static string Text(long bytes) => bytes >= 10_000_000
         ? string.Create(CultureInfo.InvariantCulture, $"{bytes / 1_000_000} MB")

@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.Consensus;
 using RaftKv.Server;
 
 namespace RaftKv.Sharding;
@@ -12,6 +13,12 @@ internal sealed record NodeSurvey(
     IReadOnlyDictionary<int, NodeRoom> Rooms, IReadOnlyList<StoreSize> Sizes, IReadOnlyList<IReadOnlyList<int>> Voters,
     IReadOnlyList<ShardNode> Silent)
 {
+    /// <summary>The disks of the nodes that have reported theirs.</summary>
+    public IReadOnlyDictionary<int, DiskSpace> Disks { get; init; } = new SortedDictionary<int, DiskSpace>();
+
+    /// <summary>The first fault or warning of each node that has one.</summary>
+    public IReadOnlyDictionary<int, string> Complaints { get; init; } = new SortedDictionary<int, string>();
+
     /// <summary>The survey of a store with empty shards, whose nodes all run and have no limits.</summary>
     public static NodeSurvey Blank(ShardMap map) => new(
         new SortedDictionary<int, NodeRoom>(), new StoreSize[map.Shards.Count],
@@ -22,6 +29,16 @@ internal sealed record NodeSurvey(
     /// <summary>How full a node is with the shards of a map; <see langword="null"/> without a known limit.</summary>
     public double? FullnessOf(int node, ShardMap map) =>
         Rooms.TryGetValue(node, out var room) && room.HasLimit ? room.FullnessWith(LoadOf(node, map)) : null;
+
+    /// <summary>Whether the disk of a node is too small for shards, beside those that it has.</summary>
+    /// <param name="node">The node.</param>
+    /// <param name="shards">The indexes of the shards that it would have.</param>
+    public bool LacksDiskFor(int node, IEnumerable<int> shards)
+    {
+        int[] arriving = [.. shards.Where(shard => !Voters[shard].Contains(node))];
+        return arriving.Length > 0 && Disks.TryGetValue(node, out var disk)
+            && !disk.Takes(arriving.Sum(shard => Sizes[shard].QuotaBytes));
+    }
 
     /// <summary>The nodes to which the next map sends data. A node that was to give a shard away may keep it.</summary>
     public IEnumerable<int> Receivers(ShardMap map, ShardMap next) => ShardPlacement.Receivers(WithVoters(map), next);
@@ -47,15 +64,26 @@ internal sealed record NodeSurvey(
                     node, $"with them, {room.Describe(node, load)}",
                     "Keep more nodes, or delete keys. With --force, the shards move, and then refuse to grow");
             }
+
+            // The size of a shard only estimates its files, so this must not keep an equal node from replacing another.
+            if (!mayFill && LacksDiskFor(node, ShardsOf(node, next)))
+            {
+                throw Refusal(
+                    node, $"its disk has only {DiskSpace.Text(Disks[node].FreeBytes)} free",
+                    "Enlarge the disk, or delete keys. With --force, the shards wait until it has the space");
+            }
         }
     }
 
     private static KvRejectedException Refusal(int node, string lack, string advice) =>
         new($"Node {node} has no room for the shards that it would get: {lack}. Nothing has moved. {advice}.");
 
+    private static IEnumerable<int> ShardsOf(int node, ShardMap map) =>
+        Enumerable.Range(0, map.Shards.Count).Where(index => map.Shards[index].Contains(node));
+
     private ShardMap WithVoters(ShardMap map) =>
         map with { Shards = [.. map.Shards.Zip(Voters, (wanted, voters) => wanted.Union(voters).ToArray())] };
 
-    private StoreSize LoadOf(int node, ShardMap map) => Sizes.Where((_, index) => map.Shards[index].Contains(node))
-        .Aggregate(default(StoreSize), (sum, size) => sum.Plus(size));
+    private StoreSize LoadOf(int node, ShardMap map) =>
+        ShardsOf(node, map).Aggregate(default(StoreSize), (sum, index) => sum.Plus(Sizes[index]));
 }

@@ -230,12 +230,13 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
         if (moving == 0)
             return;
         ShardNode[] nodes = [.. map.Nodes.Where(node => awaited.Contains(node.Id))];
-        var silent = await clerk.OnLoopAsync(async () =>
+        Report(await clerk.OnLoopAsync(async () =>
         {
             using var calls = clerk.CallNodes();
-            return await new Surveyor(calls, cancellationToken).FindSilentAsync(nodes);
-        });
-        Report(ShardReports.Progress(map, moving, [.. awaited], silent));
+            var surveyor = new Surveyor(calls, cancellationToken);
+            var silent = await surveyor.FindSilentAsync(nodes);
+            return ShardReports.Progress(map, moving, [.. awaited], silent, surveyor.Complaints);
+        }));
     }
 
     private async Task RequireReplaceableAsync(

@@ -111,8 +111,9 @@ internal sealed class ShardBalancer
             while (place.Count < wanted)
             {
                 var others = _nodes.Values.Except(place);
-                Add(shard, others.MinBy(
-                    node => (!IsVoter(shard, node), node.IsSilent, BurdenOf(node) + WeightOf(shard, node)))!);
+                Add(shard, others.MinBy(node => (
+                    !IsVoter(shard, node), node.IsSilent, _survey.LacksDiskFor(node.Id, node.Shards.Append(shard)),
+                    BurdenOf(node) + WeightOf(shard, node)))!);
             }
 
             while (place.Count > wanted)
@@ -166,8 +167,8 @@ internal sealed class ShardBalancer
             rules.MayPassOn && tried.Add(target) && TryRelieve(target, rules, tried, limit);
     }
 
-    private bool IsBelow(Candidate node, double ceiling) =>
-        BurdenOf(node) < ceiling && node.Room.FullnessWith(node.Load) < 1;
+    private bool IsBelow(Candidate node, double ceiling) => BurdenOf(node) < ceiling
+        && node.Room.FullnessWith(node.Load) < 1 && !_survey.LacksDiskFor(node.Id, node.Shards);
 
     /// <summary>
     /// First the largest shards that do not take a node below the average, and then the smallest others. So a joiner

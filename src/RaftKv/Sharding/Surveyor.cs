@@ -11,7 +11,12 @@ internal sealed class Surveyor(NodeCalls calls, CancellationToken cancellationTo
     private const int Attempts = 3;
 
     private readonly SortedDictionary<int, NodeRoom> _rooms = [];
+    private readonly SortedDictionary<int, DiskSpace> _disks = [];
+    private readonly SortedDictionary<int, string> _complaints = [];
     private readonly List<(int Shard, ServerStatus Status)> _copies = [];
+
+    /// <inheritdoc cref="NodeSurvey.Complaints"/>
+    public IReadOnlyDictionary<int, string> Complaints => _complaints;
 
     /// <summary>Asks nodes for their limits.</summary>
     /// <returns>Those that do not answer.</returns>
@@ -36,7 +41,11 @@ internal sealed class Surveyor(NodeCalls calls, CancellationToken cancellationTo
         var copies = _copies.ToLookup(copy => copy.Shard, copy => copy.Status);
         return new NodeSurvey(
             _rooms, [.. shards.Select(shard => SizeOf(copies[shard]))],
-            [.. shards.Select(shard => VotersOf(copies[shard]))], silent);
+            [.. shards.Select(shard => VotersOf(copies[shard]))], silent)
+        {
+            Disks = _disks,
+            Complaints = _complaints,
+        };
     }
 
     /// <summary>A copy may lag or still be arriving, so the largest one counts.</summary>
@@ -61,8 +70,17 @@ internal sealed class Surveyor(NodeCalls calls, CancellationToken cancellationTo
         for (var attempt = 0; attempt < Attempts && !_rooms.ContainsKey(node.Id); attempt++)
         {
             if (await calls.AskStatusAsync(node, calls.Options.Group, cancellationToken) is { } status)
-                _rooms[node.Id] = new NodeRoom(status.MaxStoreBytes, status.NodeMemoryBytes);
+                Note(node.Id, status);
         }
+    }
+
+    private void Note(int node, ServerStatus status)
+    {
+        _rooms[node] = new NodeRoom(status.MaxStoreBytes, status.NodeMemoryBytes);
+        if (status.Disk is { } disk)
+            _disks[node] = disk;
+        if (status.Faults.Concat(status.Warnings).FirstOrDefault() is { } complaint)
+            _complaints[node] = complaint;
     }
 
     private async Task AskForShardsAsync(ShardNode node, IEnumerable<int> shards)

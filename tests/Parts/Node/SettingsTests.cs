@@ -1,4 +1,5 @@
 using System.Text;
+using RaftKv.Hosting.Disk;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 using RaftKv.Rigs;
@@ -114,13 +115,14 @@ public sealed class SettingsTests : IDisposable
     }
 
     [Fact]
-    public async Task The_variable_for_elastic_volumes_gets_no_warning()
+    public async Task The_variable_for_elastic_volumes_hides_the_free_space_and_gets_no_warning()
     {
         using var environment = new EnvironmentVariables(("RAFTKV_IGNORE_FREE_SPACE", "1"));
         using StringWriter output = new(), error = new();
         string[] arguments = ["serve", "--config", Write(Plain), "--print-config"];
         Assert.Equal(ExitCode.Good, await NodeCommandLine.RunAsync(arguments, output, error));
         Assert.DoesNotContain("is not a variable", $"{error}");
+        Assert.Equal(FreeSpace.Unknown, new FreeSpace(Path.GetTempPath()).Measure());
     }
 
     private string Write(string text, Encoding? encoding = null)

@@ -84,6 +84,20 @@ public sealed class LogSpillTests
     });
 
     [Fact]
+    public void The_spill_gives_way_to_a_voter_on_the_same_volume() => Run(async lab =>
+    {
+        using var hold = await lab.BeginRestoreAsync();
+        await lab.WriteAsync(Keys / 2);
+        Assert.NotEmpty(await lab.ListSpillAsync());
+
+        // The leader could take its snapshot by deleting the spill. The other voter has nothing to delete.
+        lab.ShareVolume(freeBytes: OtherState.Bytes * 9 / 10);
+        await lab.Rig.SleepAsync(10 * _timeout);
+
+        Assert.Empty(await lab.ListSpillAsync());
+    });
+
+    [Fact]
     public void A_damaged_spill_costs_the_follower_another_snapshot_and_the_leader_nothing() => Run(async lab =>
     {
         var leader = lab.Leader;
@@ -169,6 +183,7 @@ public sealed class LogSpillTests
         private NodeId _id;
         private int _writes;
         private (IDisk Disk, long Bytes)? _tightDisk;
+        private long? _volumeBytes;
 
         public LateFollower(Rig rig, Func<KvServerOptions, KvServerOptions> configure)
         {
@@ -193,6 +208,8 @@ public sealed class LogSpillTests
             _cluster.Servers.Single(server => server.Replica.Raft.Id == _id).Replica;
 
         public FollowerStatus Status => Leader.Raft.DescribeFollowers().Single(follower => follower.Id == _id);
+
+        private long UsedBytes => ((SimStorage)Rig.Host.Storage).Volume.UsedBytes;
 
         public async Task FillAsync()
         {
@@ -224,6 +241,9 @@ public sealed class LogSpillTests
             _tightDisk = (node.Platform.Disk, LeadersFiles.Sum(file => file.Length) + bytes);
             await node.Files.Account.MeasureAsync();
         }
+
+        /// <summary>Puts all nodes on one volume.</summary>
+        public void ShareVolume(long freeBytes) => _volumeBytes = UsedBytes + freeBytes;
 
         public Task StopFollowerAsync() => _cluster.StopAsync(_id.Value);
 
@@ -272,7 +292,7 @@ public sealed class LogSpillTests
 
         private long FreeBytesOf(IDisk disk) => _tightDisk is var (tight, bytes) && tight == disk
             ? bytes - LeadersFiles.Sum(file => file.Length)
-            : long.MaxValue;
+            : (_volumeBytes - UsedBytes) ?? long.MaxValue;
 
         private static KvServerOptions WithSmallLog(KvServerOptions options) => options with
         {

@@ -67,6 +67,8 @@ internal sealed class ShardStatusView(StoreStatus store)
                 Followers = [.. server.Followers.Select(follower => follower with { Id = shard.NodeOf(follower.Id) })],
                 Warnings = [.. server.Warnings.Except(known)],
                 DiskDelay = TimeSpan.Zero,
+                Disk = null,
+                LogDisk = null,
                 MaxStoreBytes = 0,
                 Refused = [],
             };

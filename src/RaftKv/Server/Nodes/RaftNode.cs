@@ -282,7 +282,7 @@ public sealed class RaftNode : IDisposable
         {
             _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each))
             {
-                LacksDiskSpace = Reports.Disk.Voters.LacksSpace,
+                LacksDiskSpace = Reports.Disk.Voters.IsShort,
             };
         }
 

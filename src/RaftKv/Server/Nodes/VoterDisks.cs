@@ -77,13 +77,16 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// </summary>
     public bool IsTooFullForVote(GroupId group, NodeId learner) => ReportOf(learner) is { } report
         && (report.WaitingGroups.Contains(group)
-            || (report.Shortage >= DiskShortage.Recent && own.Shortage == DiskShortage.None));
+            || (report.Shortage != DiskShortage.None && own.Shortage == DiskShortage.None));
 
     /// <summary>The surplus that a majority of the voters has at least.</summary>
     public long SurplusOfMajority(Raft leader) => leader.Configuration.Reached(voter => SurplusOf(leader, voter));
 
     /// <summary>Whether the node of another replica reports a shortage that it cannot end by itself.</summary>
     public bool LacksSpace(NodeId replica) => ReportOf(replica)?.Shortage >= DiskShortage.Recent;
+
+    /// <summary>The same for any shortage. A full node reports that it reclaims space whenever it tries to.</summary>
+    public bool IsShort(NodeId replica) => ReportOf(replica)?.Shortage > DiskShortage.None;
 
     /// <summary>Whether a replica leads a group in which a present majority has space.</summary>
     public bool LeadsWithSpace(IReplica replica, bool hasOwnSpace) =>

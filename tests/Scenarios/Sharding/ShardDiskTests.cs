@@ -1,0 +1,111 @@
+using System.Runtime.CompilerServices;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Scenarios.Maintenance;
+using RaftKv.Sharding;
+using RaftKv.Sim.Cluster;
+using Xunit;
+
+namespace RaftKv.Scenarios.Sharding;
+
+/// <summary>One node of a store with shards has a small or full disk. A filled shard has about 100 KB.</summary>
+public sealed class ShardDiskTests
+{
+    private const int ShardKeys = 100;
+
+    [Fact]
+    public void A_move_to_a_small_disk_is_refused() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 1).GrowTo(4).Place([1, 2, 3]);
+        store.Fill([1], ShardKeys);
+        LeaveFree(lab, store[4], 60_000);
+
+        var refusal = Assert.Throws<KvRejectedException>(() => store.Run(shards => shards.MoveAsync(1, [1, 2, 4])));
+
+        Assert.StartsWith("Node 4 has no room for the shards that it would get: its disk", refusal.Message);
+        Assert.Equal([1, 2, 3], store.Read().Shards[0]);
+    });
+
+    [Fact]
+    public void A_leaver_gives_its_shard_to_the_node_that_has_the_disk() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 2).GrowTo(5).Place([1, 2, 3], [1, 2, 5]);
+        store.Fill([1, 2], ShardKeys);
+        LeaveFree(lab, store[4], 60_000);
+
+        var map = store.Run(shards => shards.LeaveAsync([3]));
+
+        Assert.Equal([1, 2, 5], map.Shards[0]);
+    });
+
+    [Fact]
+    public void A_joiner_gets_only_the_shards_that_its_disk_takes() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 4).GrowTo(3);
+        store.Fill([1, 2, 3, 4], ShardKeys);
+        var joiner = store.Start(4);
+        LeaveFree(lab, store[4], 350_000);
+
+        var map = store.Run(shards => shards.JoinAsync([joiner]));
+
+        Assert.Single(map.Shards, nodes => nodes.Contains(4));
+    });
+
+    [Fact]
+    public void A_replacement_says_that_it_waits_for_a_disk_and_ends_when_that_has_space() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 1).GrowTo(4).Place([1, 2, 4]);
+        store.Fill([1], ShardKeys);
+        var successor = store.Start(5);
+        LeaveFree(lab, store[5], 60_000);
+
+        var finish = lab.Begin(store.Running, async clerk =>
+        {
+            await using var shards = new ShardAdministrator(clerk) { Reported = store.Reports.Add };
+            await shards.ReplaceAsync(4, successor);
+        });
+        lab.Sleep(10_000);
+
+        Assert.Contains("Node 5 says: its disk has no room", store.Reports[^1]);
+        LeaveFree(lab, store[5], 10_000_000);
+        finish();
+        Assert.Equal([1, 2, 5], store.Read().Shards[0]);
+    });
+
+    [Fact]
+    public void Leaders_leave_a_full_disk_and_are_not_spread_back() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 6).GrowTo(3);
+        LeaveFree(lab, store[3], 0);
+        lab.Sleep(20_000);
+        var terms = TermsOn(store[1]);
+
+        lab.Sleep(20_000);
+
+        Assert.Equal(terms, TermsOn(store[1]));
+        Assert.DoesNotContain(store[3].Shards!.Shards, shard => shard.Replica.Raft.Role == Role.Leader);
+    });
+
+    private static Term[] TermsOn(Machine node) => [.. node.Shards!.Shards.Select(shard => shard.Replica.Raft.Term)];
+
+    private static void LeaveFree(OperatorLab lab, Machine node, long bytes)
+    {
+        lab.Sleep(1_000);
+        node.Size.FixedBytes = node.Disk.Volume.UsedBytes + bytes;
+        // An idle node whose disk had no size has stopped measuring it.
+        node.Post(server =>
+        {
+            server.Node.Files.Account.RequestRound();
+            return Task.CompletedTask;
+        });
+        lab.Sleep(1_000);
+    }
+
+    private static void Run(Action<OperatorLab> test, [CallerMemberName] string name = "") => OperatorLab.Run(
+        lab =>
+        {
+            lab.SegmentBytes = 4096;
+            test(lab);
+        },
+        name, seeds: 1);
+}
