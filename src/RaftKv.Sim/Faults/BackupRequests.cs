@@ -59,6 +59,7 @@ internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedCon
         var snapshots = server.Replica.Snapshots;
         var newest = snapshots.Newest;
         var state = server.StateMachine.State;
+        var wasCatchingUp = snapshots.CatchUp.IsRunning;
         machine.Size.LeaveFree(AmpleBytes);
         var saving = snapshots.TakeOptionalAsync();
         machine.Size.LeaveFree(server.StateMachine.StateBytes / 8);
@@ -71,6 +72,8 @@ internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedCon
             cluster.Situations.Reach(Situation.BackupRefused);
             // A class is always saved whole, and the leader's snapshot has its own files.
             var hasOtherCause = state.Class.IsUsed || snapshots.Newest != newest || server.StateMachine.State != state;
+            // The end of a catch-up makes a snapshot due that the replica has put off.
+            hasOtherCause |= wasCatchingUp && !snapshots.CatchUp.IsRunning;
             if (!snapshots.CanSaveChanges && !hasOtherCause)
                 World.Fail(Property, $"{machine.Host} must save the whole state of {server.Group} next time");
         }

@@ -137,8 +137,8 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="SnapshotStore.HasReaderBefore"/>
     public bool HasSnapshotReaderBefore(LogIndex index) => snapshots.HasReaderBefore(index);
 
-    /// <summary>Whether the next snapshot may contain only the changes since this one.</summary>
-    public bool CanExtend(SnapshotId id) => snapshots.CanExtend(id);
+    /// <inheritdoc cref="SnapshotStore.CanExtend"/>
+    public bool CanExtend(SnapshotId id, bool isCatchingUp = false) => snapshots.CanExtend(id, isCatchingUp);
 
     /// <summary>
     /// Stores a received piece of a snapshot. Pieces must arrive in order and belong to one snapshot. A piece at offset

@@ -50,14 +50,17 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     /// Whether the next snapshot may contain only the changes since this one. It may not if the state is small, or if a
     /// start would read much more than the whole state.
     /// </summary>
-    public bool CanExtend(SnapshotId id)
+    /// <param name="id">The snapshot.</param>
+    /// <param name="isCatchingUp">Whether to allow more files, because a whole state would hold the replica up.</param>
+    public bool CanExtend(SnapshotId id, bool isCatchingUp)
     {
         if (Newest is null || Newest.Id != id)
             return false;
         var chain = new SnapshotChain(Newest);
         var fullBytes = chain.Files[0].StreamBytes;
+        var mostFiles = options.Sizes.FilesOfChanges * (isCatchingUp ? 2 : 1);
         return fullBytes > options.Sizes.ChunksOfSmallState * options.SnapshotChunkBytes
-            && chain.Files.Count <= options.Sizes.FilesOfChanges && chain.StreamBytes <= 2 * fullBytes;
+            && chain.Files.Count <= mostFiles && chain.StreamBytes <= 2 * fullBytes;
     }
 
     /// <summary>Opens the snapshot that the log refers to and deletes all others.</summary>

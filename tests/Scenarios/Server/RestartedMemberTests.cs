@@ -4,6 +4,9 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.World;
+using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
 
@@ -32,6 +35,25 @@ public sealed class RestartedMemberTests
         await lab.Rig.SleepAsync(_timeout);
         Assert.Equal(0, lab.Leader.Spill.Bytes);
     });
+
+    [Fact]
+    public void A_member_puts_a_full_snapshot_off_until_it_has_caught_up() => Run(
+        async lab =>
+        {
+            var member = lab.Cluster.Follower;
+            await member.Replica.Snapshots.TakeOptionalAsync();
+            await lab.Rig.SleepAsync(_timeout);
+            var id = await lab.StopAsync(member);
+            await lab.WriteAsync(Keys / 2);
+            var full = lab.FullSnapshotsOf(id);
+
+            Assert.Equal(0, await lab.CountRestoresOfReturnAsync(id));
+
+            Assert.Equal(full, lab.FullSnapshotsOf(id));
+            await lab.WriteAsync(Keys / 5);
+            Assert.NotEqual(full, lab.FullSnapshotsOf(id));
+        },
+        options => options with { Storage = options.Storage with { Sizes = new() { FilesOfChanges = 8 } } });
 
     [Fact]
     public void A_dead_member_costs_one_snapshot_of_disk_space_once() => Run(async lab =>
@@ -199,6 +221,15 @@ public sealed class RestartedMemberTests
             Assert.Single(Cluster.Servers.DistinctBy(server => server.StateMachine.StateHash));
             return restores;
         }
+
+        public string[] FullSnapshotsOf(NodeId id) =>
+        [
+            .. from name in ((SimStorage)Rig.Host.Storage).Volume.Files.Keys
+               where name.StartsWith(Subdirectory.PrefixOf($"{id}"), StringComparison.Ordinal)
+                   && name.Contains(SnapshotHeader.Prefix, StringComparison.Ordinal)
+                   && !name.Contains("changes", StringComparison.Ordinal)
+               select name,
+        ];
 
         public async Task DemoteAsync(NodeId id)
         {

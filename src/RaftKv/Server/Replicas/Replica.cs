@@ -183,6 +183,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// </summary>
     public void Receive(in Message message)
     {
+        Snapshots.CatchUp.Note(message);
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
             if (!_raft.Accepts(message) || Snapshots.RefusesEntries)

@@ -41,6 +41,8 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     public PacedProposals Paced { get; } = new(replica, options.Raft.MaxUncommittedBytes);
 
+    public FirstCatchUp CatchUp { get; } = new(replica, raft);
+
     /// <summary>A restore neither reads nor ends before this task. The simulator sets it.</summary>
     public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
 
@@ -100,7 +102,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     public SnapshotId InForce => persister.SnapshotInForce;
 
     /// <summary>Whether the next routine snapshot needs room only for the changes.</summary>
-    public bool CanSaveChanges => machine.CanCutChanges && persister.CanExtend(_lastCut);
+    public bool CanSaveChanges => machine.CanCutChanges && persister.CanExtend(_lastCut, CatchUp.IsRunning);
 
     /// <summary>
     /// Whether the disk lets a due snapshot begin. A tight one first needs the room of the files that the last snapshot
