@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;
@@ -77,6 +78,37 @@ public sealed class FullDiskScenarios
 
         Assert.InRange(nodes[0].Server!.StateMachine.HistoryBytes, 1, 2 * StoreBytes);
     });
+
+    [Fact]
+    public void A_snapshot_in_the_middle_of_a_long_log_leaves_the_rest_to_be_reclaimed() => Run(lab =>
+    {
+        lab.SnapshotEveryEntries = 10_000;
+        var nodes = Fill(lab, members: 1);
+        SetReplica(nodes[0], replica => replica with { SnapshotEveryEntries = 8 });
+
+        nodes[0].Serve();
+        lab.Sleep(3_000);
+
+        var replica = nodes[0].Server!.Replica;
+        Assert.InRange(replica.Snapshots.Newest.Index.Value, 1, Keys / 4);
+        Assert.InRange(replica.Disk.Share.UncutLogBytes, StoreBytes * 3 / 4, StoreBytes);
+    });
+
+    [Fact]
+    public void A_small_disk_keeps_fewer_entries_for_followers_and_takes_all_overwrites() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 1, diskBytes: 5 * StoreBytes);
+        SetReplica(nodes[0], replica => replica with { TrailingEntries = 5_000, TrailingBytes = 100 * StoreBytes });
+        nodes[0].Serve();
+
+        for (var pass = 0; pass < 8; pass++)
+            lab.PutAll(nodes, _value);
+
+        Assert.True(IsReady(nodes[0]));
+    });
+
+    private static void SetReplica(Machine node, Func<ReplicaOptions, ReplicaOptions> change) => node.Configure =
+        options => options with { Server = options.Server with { Replica = change(options.Server.Replica) } };
 
     private static Machine[] Fill(OperatorLab lab, int members, long diskBytes = long.MaxValue)
     {

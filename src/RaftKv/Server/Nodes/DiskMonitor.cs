@@ -20,6 +20,8 @@ internal sealed partial class DiskMonitor
     private const string NoRoomToGrow =
         "its disk has no room for more data beside the next snapshot. Enlarge the disk, or delete keys and compact";
 
+    private const string NoRoomForLog = "the disk of its log has no room for more entries. Enlarge that disk";
+
     private readonly RaftNode _node;
     private readonly DiskAccount _account;
     private readonly ILogger _log;
@@ -75,7 +77,9 @@ internal sealed partial class DiskMonitor
     public bool NeedsRounds => (Data ?? Log) is not null || _isMeasuring || _logged is not null || _account.IsLogWaiting
         || Replicas.Any(replica => replica.Disk.NeedsRounds) || IsReclaiming;
 
-    private string? Problem => Explain(FindWait(static _ => true)) ?? (_isLasting ? NoRoomToGrow : null);
+    private string? Problem => Explain(FindWait(static _ => true)) ?? (_isLasting ? LastingProblem : null);
+
+    private string LastingProblem => _account.Balance.LogSurplusBytes <= 0 ? NoRoomForLog : NoRoomToGrow;
 
     private IEnumerable<IReplica> Replicas => _node.Replicas.Where(replica => !replica.IsStopped);
 
@@ -208,11 +212,14 @@ internal sealed partial class DiskMonitor
         var balance = _account.Balance;
         var freeBytes = Math.Max(0, balance.FreeBytes);
         var spareBytes = balance.AvailableBytes - balance.FreeBytes;
-        var gainBytes = Math.Max(0, balance.GainOfSnapshot(balance.Files));
+        var gainBytes = Worthwhile(balance.GainOfSnapshot(balance.Files));
         Data = IsKnown(freeBytes) ? new DiskSpace(freeBytes, balance.NeededBytes, spareBytes + gainBytes) : null;
         Log = balance.FreeLogBytes is { } freeLogBytes && IsKnown(freeLogBytes)
-            ? new DiskSpace(Math.Max(0, freeLogBytes), balance.LogNeedBytes, balance.Files.UncutLogBytes)
+            ? new DiskSpace(Math.Max(0, freeLogBytes), balance.LogNeedBytes, Worthwhile(balance.Files.UncutLogBytes))
             : null;
+
+        // The node takes no snapshot for less.
+        long Worthwhile(long bytes) => bytes >= balance.UnitBytes ? bytes : 0;
     }
 
     private void LogChange()

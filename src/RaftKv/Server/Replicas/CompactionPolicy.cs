@@ -66,14 +66,16 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     /// See <see cref="Raft.OldestSnapshotInTransfer"/>. The follower needs the entries after it. If they are few, they
     /// need no <see cref="LogSpill"/>.
     /// </param>
-    public LogIndex LastEntryToDrop(LogIndex snapshot, RaftLog log, LogIndex? sending = null)
+    /// <param name="diskBytes">The most bytes that the disk lets the log keep.</param>
+    public LogIndex LastEntryToDrop(
+        LogIndex snapshot, RaftLog log, LogIndex? sending = null, long diskBytes = long.MaxValue)
     {
         var through = snapshot;
         var bytes = 0L;
         while (through > log.BaseIndex && (snapshot - through < options.TrailingEntries || through > sending))
         {
             bytes += log[through].Data.Length;
-            if (bytes > options.TrailingBytes)
+            if (bytes > Math.Min(options.TrailingBytes, diskBytes))
                 break;
             through = through.Previous;
         }

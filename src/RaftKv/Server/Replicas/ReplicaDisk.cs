@@ -59,8 +59,9 @@ internal sealed class ReplicaDisk<TResult>(
 
     private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile);
 
+    /// <remarks>A snapshot in the middle of a long log would take space, and free little.</remarks>
     private bool IsSnapshotWorthwhile => (!Account.IsAmple || CannotReceive)
-        && replica.Applied > _lastEarlyCut && !replica.Owner.KeepsLog
+        && replica.Applied > _lastEarlyCut && replica.Applied >= raft.CommitIndex && !replica.Owner.KeepsLog
         && Account.Balance.CallsForSnapshot(Share, isUrgent: CannotReceive);
 
     /// <summary>Whether a follower must drop these entries. Those without a command always fit.</summary>

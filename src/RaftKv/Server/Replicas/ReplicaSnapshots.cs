@@ -293,7 +293,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Lets the core drop the entries that a saved snapshot replaces.</summary>
     private async Task CompactAsync(SnapshotId snapshot)
     {
-        var through = _compaction.LastEntryToDrop(snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer);
+        var through = _compaction.LastEntryToDrop(
+            snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer, space.TrailingBytes);
         if (replica.Owner.LastObsolete <= snapshot.Index)
             through = LogIndex.Max(through, replica.Owner.LastObsolete);
         await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes));
@@ -372,7 +373,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
         ClaimedBytes = !isChanges && !IsSavingOptional && space.Fits ? space.NextBytes : 0;
         persister.RenewSnapshotReaders(raft.IsReceivingSnapshot);
-        var logBytes = space.Cut();
+        var logBytes = space.Cut(raft.Log);
         try
         {
             var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, IsSavingOptional);

@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.Storage;
 
 namespace RaftKv.Server;
@@ -7,7 +8,7 @@ namespace RaftKv.Server;
 /// </summary>
 /// <param name="replica">The replica.</param>
 /// <param name="persister">Its files.</param>
-/// <param name="stateBytes">See <see cref="Consensus.IStateMachine{TResult}.StateBytes"/>.</param>
+/// <param name="stateBytes">See <see cref="IStateMachine{TResult}.StateBytes"/>.</param>
 internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, Func<long> stateBytes)
 {
     /// <summary>The longest pause between two attempts, in rounds. Each may fill the disk before it fails.</summary>
@@ -50,6 +51,12 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
         && (Account.IsAmple || (Account.Balance is var balance
             && balance.DataSurplusBytes - (2 * UncutLogBytes) >= balance.MarginBytes));
 
+    /// <summary>The most bytes of entries that the log may keep beside a snapshot that replaces them.</summary>
+    public long TrailingBytes =>
+        !Account.IsAmple && Account.Balance is var balance && balance.SurplusBytes < balance.ReserveBytes
+            ? balance.UnitBytes
+            : long.MaxValue;
+
     private DiskAccount Account => persister.Account;
 
     private long Estimate => Math.Clamp(replica.Owner.SnapshotBytes ?? stateBytes(), 0, DiskBalance.Unknown >> 16);
@@ -76,11 +83,14 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
     public void BeginAttempt() => _roundsLeft = IsOverdue ? 1 : 0;
 
     /// <summary>Notes that a snapshot is cut. It may still be given up.</summary>
-    /// <returns>The position of the node's log.</returns>
-    public long Cut()
+    /// <returns>The position in the node's log up to which the snapshot replaces it.</returns>
+    public long Cut(RaftLog log)
     {
         _estimateAtCut = Estimate;
-        return persister.WrittenLogBytes;
+        var unappliedBytes = 0L;
+        for (var index = log.LastIndex; index > replica.Applied; index = index.Previous)
+            unappliedBytes += log[index].Data.Length;
+        return persister.WrittenLogBytes - unappliedBytes;
     }
 
     /// <summary>Notes that the snapshot is durable.</summary>
