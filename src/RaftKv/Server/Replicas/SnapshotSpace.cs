@@ -88,7 +88,9 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
     {
         _estimateAtCut = Estimate;
         var unappliedBytes = 0L;
-        for (var index = log.LastIndex; index > replica.Applied; index = index.Previous)
+        // The leader's snapshot may have replaced the log while a class was preparing this one.
+        var lastReplaced = LogIndex.Max(replica.Applied, log.BaseIndex);
+        for (var index = log.LastIndex; index > lastReplaced; index = index.Previous)
             unappliedBytes += log[index].Data.Length;
         return persister.WrittenLogBytes - unappliedBytes;
     }
