@@ -41,6 +41,8 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     public PacedProposals Paced { get; } = new(replica, options.Raft.MaxUncommittedBytes);
 
+    public FirstCatchUp CatchUp { get; } = new(replica, raft);
+
     /// <summary>A restore neither reads nor ends before this task. The simulator sets it.</summary>
     public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
 
@@ -100,7 +102,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     public SnapshotId InForce => persister.SnapshotInForce;
 
     /// <summary>Whether the next routine snapshot needs room only for the changes.</summary>
-    public bool CanSaveChanges => machine.CanCutChanges && persister.CanExtend(_lastCut);
+    public bool CanSaveChanges => machine.CanCutChanges && persister.CanExtend(_lastCut, CatchUp.IsRunning);
 
     /// <summary>
     /// Whether the disk lets a due snapshot begin. A tight one first needs the room of the files that the last snapshot
@@ -291,7 +293,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Lets the core drop the entries that a saved snapshot replaces.</summary>
     private async Task CompactAsync(SnapshotId snapshot)
     {
-        var through = _compaction.LastEntryToDrop(snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer);
+        var through = _compaction.LastEntryToDrop(
+            snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer, space.TrailingBytes);
         if (replica.Owner.LastObsolete <= snapshot.Index)
             through = LogIndex.Max(through, replica.Owner.LastObsolete);
         await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes));
@@ -370,7 +373,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
         ClaimedBytes = !isChanges && !IsSavingOptional && space.Fits ? space.NextBytes : 0;
         persister.RenewSnapshotReaders(raft.IsReceivingSnapshot);
-        var logBytes = space.Cut();
+        var logBytes = space.Cut(raft.Log);
         try
         {
             var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, IsSavingOptional);
