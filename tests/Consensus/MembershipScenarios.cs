@@ -216,7 +216,7 @@ public sealed class MembershipScenarios
         // The configuration without it is committed. It leads until another server takes over.
         Assert.Equal((Role.Leader, Id(2)), (cluster[1].Raft.Role, cluster[1].Raft.Successor));
         cluster[1].Propose("x");
-        Assert.Equal(ProposalStatus.Busy, cluster[1].Proposals[^1].Status);
+        Assert.Equal(ProposalStatus.NotLeader, cluster[1].Proposals[^1].Status);
         for (var beat = 0; beat < 4; beat++)
             cluster.Heartbeat(1);
         Assert.Equal(Role.Follower, cluster[1].Raft.Role);

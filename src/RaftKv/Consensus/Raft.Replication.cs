@@ -14,14 +14,19 @@ public sealed partial class Raft
     internal long BacklogBytes => _backlog.Bytes;
 
     /// <summary>Why this leader takes no command now; <see langword="null"/> if it does, or does not lead.</summary>
-    internal string? WhyBusy => Role != Role.Leader ? null
+    internal string? WhyBusy => !TakesCommands ? null
         : Successor != NodeId.None ? "the leader is transferring leadership"
         : _backlog.Bytes >= _options.MaxUncommittedBytes ? "the leader has too many uncommitted commands"
         : null;
 
+    /// <summary>
+    /// A leader that has removed itself may never hear of its successor's election. Clients must not wait for it.
+    /// </summary>
+    private bool TakesCommands => Role == Role.Leader && !(Successor != NodeId.None && HasLostVote);
+
     private void OnPropose(long number, ReadOnlyMemory<byte> command)
     {
-        var status = Role != Role.Leader ? ProposalStatus.NotLeader
+        var status = !TakesCommands ? ProposalStatus.NotLeader
             : WhyBusy is not null ? ProposalStatus.Busy
             : ProposalStatus.Appended;
         if (status != ProposalStatus.Appended)

@@ -24,7 +24,7 @@ internal sealed class Census
     private static readonly HashSet<string> _boundedOtherwise =
     [
         // They follow the log and its files.
-        "ConfigurationHistory", "OpenDisk", "SegmentList", "GroupLog._parts", "SnapshotStore._files",
+        "ConfigurationHistory", "OpenDisk", "SegmentList", "GroupLog._parts", "SnapshotFiles._files",
         "GuardedDisk._files", "LoggedResults",
 
         // They follow the data.
