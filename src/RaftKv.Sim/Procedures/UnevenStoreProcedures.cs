@@ -21,8 +21,8 @@ internal sealed class UnevenStoreProcedures(Site site, ShardProcedures shards)
     public const int QuotaBytes = OperatorSettings.GrownHeapBytes * 40 / 100;
 
     /// <summary>
-    /// The size of a block of the history. In this small heap, the default or a block for each record would take the
-    /// memory of the keys, which happens on no real node.
+    /// The size of a block of the history, and of the changes that an idle shard may keep for its next snapshot. In
+    /// this small heap, the defaults of 64 KiB would take the memory of the keys, which happens on no real node.
     /// </summary>
     public const int HistoryBlockBytes = 1024;
 

@@ -160,7 +160,11 @@ internal sealed record OperatorSettings
         Shards = UnevenStoreProcedures.Shards,
         // No value moves to the disk here, so a long history would keep the heap of deleted keys.
         HistoryBytes = [3_000],
-        Sizes = grown.Sizes with { HistoryBlockBytes = UnevenStoreProcedures.HistoryBlockBytes },
+        Sizes = grown.Sizes with
+        {
+            HistoryBlockBytes = UnevenStoreProcedures.HistoryBlockBytes,
+            FewChangedBytes = UnevenStoreProcedures.HistoryBlockBytes,
+        },
         Limits = grown.Limits with { StoreBytes = [0, UnevenStoreProcedures.QuotaBytes] },
     };
 
