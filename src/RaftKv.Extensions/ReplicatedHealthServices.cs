@@ -33,9 +33,10 @@ public static class ReplicatedHealthServices
         this IHealthChecksBuilder checks, string name, IEnumerable<string>? tags = null)
         where T : class
     {
-        return checks.Add(new(name, provider => new ClassReadiness(HostOf(provider)), failureStatus: null, tags));
+        return checks.Add(
+            new(name, provider => new ServerReadiness([HostOf(provider)]), failureStatus: null, tags));
 
-        static ClassHost HostOf(IServiceProvider provider) => provider.GetKeyedService<ClassHost>(typeof(T))
+        static ServerHost HostOf(IServiceProvider provider) => provider.GetKeyedService<ServerHost>(typeof(T))
             ?? throw new InvalidOperationException(
                 $"This program is no server of {typeof(T).Name}. Call AddReplicated<{typeof(T).Name}>, too.");
     }

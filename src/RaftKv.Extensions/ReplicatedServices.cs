@@ -1,16 +1,14 @@
-using System.Diagnostics.Metrics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
 using RaftKv.Client;
 
 namespace RaftKv.Extensions;
 
 /// <summary>Makes a program a server of a replicated class.</summary>
-public static partial class ReplicatedServices
+public static class ReplicatedServices
 {
     /// <summary>
     /// Adds a server that starts and stops with the host, a health check with the name of the class, and a
@@ -39,42 +37,23 @@ public static partial class ReplicatedServices
         IEnumerable<string>? tags)
         where T : class, new()
     {
-        var options = ClassHostOptions.Read(configuration);
+        var options = ServerHostOptions.Read(configuration);
         var server = options.ToServerOptions(ReplicatedClass.ForServer(typeof(T)));
-        var own = new HostedCluster(typeof(T).Name, server.ClusterId);
-        services.AddSingleton(own);
-        services.AddKeyedSingleton(typeof(T), (provider, _) =>
+        var own = new ServerRegistration(typeof(T).Name, server.ClusterId)
         {
-            var logging = provider.GetRequiredService<ILoggerFactory>();
-            WarnOfSharedId(own, provider.GetServices<HostedCluster>(), logging.CreateLogger("RaftKv.Node"));
-            return new ClassHost(
-                options, server, new OwnCluster(options.DataDirectory), logging,
-                provider.GetRequiredService<IHostApplicationLifetime>(), provider.GetService<IMeterFactory>());
-        });
-        services.AddKeyedSingleton(typeof(T), (provider, _) => RaftKvServices.ForContainer(HostOf(provider).Clerk));
-        services.AddSingleton<IHostedService>(HostOf);
-        services.AddSingleton(provider => new ReplicatedClient<T>(HostOf(provider).Clerk)
+            FailureStatus = failureStatus,
+            Tags = tags,
+        };
+        var hostOf = ServerRegistration.Add(
+            services, key: typeof(T), own, provider => new ClassRole(options, server, provider));
+        services.AddKeyedSingleton(typeof(T), (provider, _) => RaftKvServices.ForContainer(ClerkOf(provider)));
+        services.AddSingleton(provider => new ReplicatedClient<T>(ClerkOf(provider))
         {
             LocalServer = [server.Address],
             Stopping = provider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping,
         });
-        services.AddHealthChecks().Add(new(typeof(T).Name, HostOf, failureStatus, tags));
         return services;
 
-        static ClassHost HostOf(IServiceProvider provider) => provider.GetRequiredKeyedService<ClassHost>(typeof(T));
+        Clerk ClerkOf(IServiceProvider provider) => ((ClassRole)hostOf(provider).Role).Clerk;
     }
-
-    private static void WarnOfSharedId(HostedCluster own, IEnumerable<HostedCluster> all, ILogger log)
-    {
-        if (all.First(other => other.Id == own.Id) is var first && !ReferenceEquals(first, own))
-            LogSharedId(log, first.Class, own.Class, own.Id);
-    }
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "{First} and {Second} both have the cluster id {Id}, so a client with a wrong port calls the other class. "
-        + "Give each class a ClusterId of its own before its first start")]
-    private static partial void LogSharedId(ILogger logger, string first, string second, string id);
-
-    private sealed record HostedCluster(string Class, string Id);
 }

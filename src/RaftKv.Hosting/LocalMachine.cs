@@ -70,6 +70,7 @@ public sealed class LocalMachine : IDisposable
             HandlesForClients = FileHandles.ForClients,
             HighestHandle = FileHandles.HighestForConnections,
             UsesTls = credentials is not null,
+            RunOffLoop = Task.Run,
             RequireAddress = address => HostPort.ParseRemote(address),
         };
     }

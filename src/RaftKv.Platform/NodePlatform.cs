@@ -34,6 +34,9 @@ public sealed record NodePlatform(
     /// <summary>Whether the <see cref="Network"/> is encrypted.</summary>
     internal bool UsesTls { get; init; }
 
+    /// <summary>Runs a user's code that may block; <see langword="null"/>: the loop is the only thread.</summary>
+    internal Func<Func<Task>, Task>? RunOffLoop { get; init; }
+
     /// <summary>Throws <see cref="FormatException"/> for an address that the network cannot dial.</summary>
     internal Action<string>? RequireAddress { get; init; }
 

@@ -9,8 +9,8 @@ using RaftKv.Server;
 namespace RaftKv.Hosting.Nodes;
 
 /// <summary>
-/// A store's node in this process: its machine, the watches of its certificate and its file handles, and what those
-/// tell its health check. <c>raftkv serve</c> and the server of a replicated class both run in it.
+/// A node in this process: its machine, the watches of its certificate and its file handles, and what those tell its
+/// health check. <c>raftkv serve</c> and the servers in a user's host all run in it.
 /// </summary>
 internal sealed partial class HostedNode : IDisposable
 {
@@ -43,19 +43,27 @@ internal sealed partial class HostedNode : IDisposable
     /// <param name="options">The options of the store.</param>
     /// <param name="platform">The platform of the <see cref="Machine"/>, perhaps with more listeners.</param>
     /// <exception cref="IOException">The process has too few file handles, or the data cannot be used.</exception>
-    public async Task<StoreNode> StartAsync(StoreNodeOptions options, NodePlatform platform)
+    public Task<StoreNode> StartAsync(StoreNodeOptions options, NodePlatform platform)
+    {
+        if (options.Server.KeyValue.Class is { } hosted)
+            WarnOfOwnCultures(hosted.Name);
+        return StartAsync(() => StoreNode.StartAsync(options, platform));
+    }
+
+    /// <summary>Starts a node with any content. Call it on the loop.</summary>
+    /// <exception cref="IOException">The process has too few file handles, or the data cannot be used.</exception>
+    public async Task<TNode> StartAsync<TNode>(Func<Task<TNode>> start)
+        where TNode : IMemberNode
     {
         if (FileHandleMonitor.StartProblem is { } problem)
             throw new IOException(problem);
-        _handles = new FileHandleMonitor(platform.Time, reason => StoppedBy(_log, reason));
-        if (options.Server.KeyValue.Class is { } hosted)
-            WarnOfOwnCultures(hosted.Name);
-        var store = await StoreNode.StartAsync(options, platform);
-        Certificates?.Expect(HostPort.Parse(store.Options.Address).Host);
-        Inform(store.Server.Node.Health);
-        store.Server.Node.Heap.Measured += new CollectionPauses(store.Options.Replica.Raft.ElectionTimeout, _log).Check;
+        _handles = new FileHandleMonitor(Machine.Platform.Time, reason => StoppedBy(_log, reason));
+        var member = await start();
+        Certificates?.Expect(HostPort.Parse(member.Options.Address).Host);
+        Inform(member.Node.Health);
+        member.Node.Heap.Measured += new CollectionPauses(member.Options.Replica.Raft.ElectionTimeout, _log).Check;
         await Machine.BeginStageAsync();
-        return store;
+        return member;
     }
 
     public void Dispose()

@@ -15,6 +15,9 @@ internal enum EmbeddedEntry
 
     /// <summary>A bare <c>RaftNode</c>, with groups from 1 on.</summary>
     GroupsWithoutFirst,
+
+    /// <summary>The start of <c>AddAsyncStateMachine</c>, with calls that take a drawn time.</summary>
+    HostedGroups,
 }
 
 /// <summary>What happens to the programs after the general faults.</summary>
@@ -70,7 +73,7 @@ internal sealed record EmbeddedSettings
             EmbeddedEnding.FirstGroupLeaves => [EmbeddedEntry.Groups],
             EmbeddedEnding.FaultInGroup => [EmbeddedEntry.Groups, EmbeddedEntry.GroupsWithoutFirst],
             EmbeddedEnding.SmallHeap => Enum.GetValues<EmbeddedEntry>(),
-            _ => [EmbeddedEntry.Store, EmbeddedEntry.Groups],
+            _ => [EmbeddedEntry.Store, EmbeddedEntry.Groups, EmbeddedEntry.HostedGroups],
         };
         var entry = choose.One(entries);
         var needsSeveral = ending is EmbeddedEnding.FirstGroupLeaves or EmbeddedEnding.FaultInGroup;
@@ -79,7 +82,7 @@ internal sealed record EmbeddedSettings
             Entry = entry,
             Ending = ending,
             Groups = entry == EmbeddedEntry.Store ? 1 : choose.One<int>(needsSeveral ? [2, 3] : [1, 2, 3], "groups"),
-            KeepsFounds = Often(choose, "keeps Founds"),
+            KeepsFounds = Often(choose, "keeps Founds") && entry != EmbeddedEntry.HostedGroups,
             BeginsOlder = choose.Choose("old release", 4) == 0,
         };
     }

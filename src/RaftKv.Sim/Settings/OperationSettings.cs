@@ -39,6 +39,10 @@ internal sealed record OperationSettings
     /// <summary>Whether the nodes also run a <see cref="TallyService"/>.</summary>
     public bool HasTally { get; init; }
 
+    /// <summary>Whether the tally is an asynchronous state machine, some of whose calls take long.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool HasSlowTally { get; init; }
+
     /// <summary>Whether the servers have little room for logs, waiting reads and connections.</summary>
     public bool HasTightServers { get; init; }
 
@@ -116,6 +120,7 @@ internal sealed record OperationSettings
                 ChangesMembers = !isFaultFree && !hasShards && choose.Choose("members", 3) == 0,
                 ShardFounders = Pick(choose, "founders", 1, 2, 3, 3),
                 HasTally = others == 5,
+                HasSlowTally = others == 5 && choose.Choose("slow tally", 3) > 0,
                 HasTightServers = !isFaultFree && choose.Choose("tight servers", 4) == 3,
                 HasCrowdedClerks = isCrowded,
                 HasLoadBalancer = !isFaultFree && isOneGroup && !hasUsers && choose.Choose("load balancer", 2) == 1,

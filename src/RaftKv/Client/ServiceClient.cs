@@ -30,7 +30,7 @@ public sealed class ServiceClient(NodePlatform platform, string clusterId, strin
         return result.Outcome switch
         {
             RpcOutcome.Replied => result.Body,
-            RpcOutcome.Rejected when HasServiceFailed(result) =>
+            RpcOutcome.Rejected when result.HasServiceRun =>
                 throw new ClerkOutcomeUnknownException($"At {address}, {result.Reason}", null),
             RpcOutcome.NotSent or RpcOutcome.Refused or RpcOutcome.Rejected or RpcOutcome.TooLarge =>
                 throw new ClerkUnavailableException($"{address} has not received the request: {result.Reason}."),
@@ -40,7 +40,4 @@ public sealed class ServiceClient(NodePlatform platform, string clusterId, strin
 
     /// <summary>Closes the connection. Calls without a response fail.</summary>
     public void Dispose() => _channel.Dispose();
-
-    private static bool HasServiceFailed(RpcResult result) =>
-        result.Reason?.StartsWith(RequestRejection.ServiceHasFailed, StringComparison.Ordinal) == true;
 }

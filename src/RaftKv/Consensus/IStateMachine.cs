@@ -5,10 +5,13 @@ namespace RaftKv.Consensus;
 /// So it must depend only on its commands and its state, not on clocks, random numbers or the node's identity.
 /// </summary>
 /// <typeparam name="TResult">The type of a command's result. It need not be encoded if no client wants it.</typeparam>
-/// <remarks>Called on the node's loop only, one call at a time.</remarks>
+/// <remarks>
+/// Called on the node's loop only, one call at a time. A start applies the log again, and restores nothing before the
+/// first snapshot. So the machine must begin empty, even if it keeps its state on a disk.
+/// </remarks>
 public interface IStateMachine<TResult>
 {
-    /// <summary>Applies the next committed command. Called once per command, in index order.</summary>
+    /// <summary>Applies the next committed command. Called in index order, and again after a restart.</summary>
     /// <remarks>A command that you keep may hold a shared array of 4 KiB in memory. Copy it to avoid that.</remarks>
     /// <exception cref="InvalidDataException">
     /// The command is malformed. The node must stop, because skipping the command would make replicas differ.

@@ -18,7 +18,8 @@ internal sealed class ClusterStatus(int shard = 0)
     /// <summary>The same for a user's own state machine, whose commands <c>raftkv recover</c> cannot apply.</summary>
     public const string OwnMachineWithoutMajority =
         "Check the addresses, and start the nodes that are down: that loses nothing. If a majority is lost for good, "
-        + "your program can make a new cluster from the data of a node that has survived, with ClusterRecovery.";
+        + "your program can make a new cluster from the data of a node that has survived, with "
+        + "Start=RecoverWithDataLoss or ClusterRecovery.";
 
     private static readonly TimeSpan _stuck = TimeSpan.FromSeconds(1);
 

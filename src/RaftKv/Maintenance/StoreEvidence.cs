@@ -41,7 +41,7 @@ internal static class StoreEvidence
     private static IOException Refusal(NodeId node, string evidence, Exception? cause = null) => new(
         $"The data of {node.Name} does not seem to be a key-value store, so nothing has changed. {evidence} If your "
             + "own program replicates a state machine there, recover the node in that program, with "
-            + "ClusterRecovery.OpenAsync.",
+            + "Start=RecoverWithDataLoss or ClusterRecovery.OpenAsync.",
         cause);
 
     private static KvOperation? OperationOf(LogEntry command)

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.Logging;
-using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Server;
@@ -10,7 +9,7 @@ namespace RaftKv.Maintenance;
 
 /// <summary>The store of a node, as <c>serve</c> starts and stops it. Use it on the node's loop only.</summary>
 internal sealed partial class StoreNode(
-    KvServer server, ShardHost? shards, KvServerOptions settings, MemberPublisher? publisher)
+    KvServer server, ShardHost? shards, KvServerOptions settings, MemberPublisher? publisher) : IMemberNode
 {
     /// <summary>The server of the first group. In a store with shards, that is the controller.</summary>
     public KvServer Server { get; } = server;
@@ -18,10 +17,12 @@ internal sealed partial class StoreNode(
     /// <summary>The shards; <see langword="null"/> if the store has none.</summary>
     public ShardHost? Shards { get; } = shards;
 
-    /// <summary>The options of the server, with the id that a <see cref="MemberPlan"/> has led to.</summary>
+    RaftNode IMemberNode.Node => Server.Node;
+
+    IReplica IMemberNode.First => Server.Replica;
+
     public KvServerOptions Options { get; } = settings;
 
-    /// <summary>Tells the cluster about a member with a <see cref="MemberPlan"/>.</summary>
     public MemberPublisher? Publisher { get; } = publisher;
 
     /// <summary>Reads the data in the way that the directory demands, repairs it if need be, and serves it.</summary>
@@ -57,10 +58,7 @@ internal sealed partial class StoreNode(
             ofServer = ofServer with { Replica = LogShare.Fit(ofServer.Replica, store.Memory, shards) };
         var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
         server.Replica.Failed += options.Failed;
-        if (plan is not null)
-            server.Node.Lives.MayEnterLate = new LateFounder(server.Node, server.Replica, options.Server, plan).MayHear;
-        JoiningNode.Guard(server.Node, server.Replica, options, log);
-        server.Node.Health.Configured = options.Members;
+        MemberStart.Guard(server.Node, server.Replica, options, log);
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
         server.Node.HasEtcdApi = options.HasEtcdPort || server.Node.Health.HasEtcdFlags;
         options.Started?.Invoke(server);
@@ -69,7 +67,6 @@ internal sealed partial class StoreNode(
             plan is not null ? new(server.Node, server.Replica, options.Server, plan, log) : null);
     }
 
-    /// <summary>Stops in order. Leaders hand over first.</summary>
     public async Task StopAsync()
     {
         Publisher?.Dispose();
@@ -102,8 +99,7 @@ internal sealed partial class StoreNode(
         }
         catch (CorruptStorageException damage) when (!options.Server.NodesReturn)
         {
-            options.Repairing?.Invoke(options.Server.Replica.Raft.Id, damage);
-            LogRepaired(log, await RepairAsync(options, platform, damage, log));
+            await MemberRepair.RunAsync(options, platform, damage, log);
             return await StartOnceAsync();
         }
 
@@ -111,44 +107,6 @@ internal sealed partial class StoreNode(
             options.Server, platform,
             options.Observer is { } observer ? machine => observer(GroupId.First, machine) : null);
     }
-
-    private static async Task<SnapshotId> RepairAsync(
-        StoreNodeOptions options, NodePlatform platform, CorruptStorageException damage, ILogger log)
-    {
-        var server = options.Server;
-        var self = new Member(server.Replica.Raft.Id, server.Address, MemberRole.Voter);
-        try
-        {
-            var stored = await IncarnationFile.ReadAsync(platform.Disk);
-            return await NodeRepair.RunAsync(
-                server.ClusterId, self, server.Storage, platform.Disk, options.Members.Select(member => member.Address),
-                (addresses, founding) =>
-                {
-                    LogRepairing(log, damage.Message);
-                    var incarnation = founding == 0 ? stored.Incarnation : stored.IncarnationOf(founding);
-                    var clerk = new ClerkOptions { ClusterId = server.ClusterId, Endpoints = addresses }
-                        .AllowingFor(server.Replica.Raft.ElectionTimeout);
-                    return RepairSnapshot.ReadAsync(
-                        platform, clerk with { Incarnation = () => incarnation }, self, founding);
-                });
-        }
-        catch (LoneMemberException)
-        {
-            throw await new DamagedMember(options, platform, damage).RefusalWhenAloneAsync(self.Id);
-        }
-        catch (Exception failure) when (failure is IOException or ClerkException)
-        {
-            throw new DamagedMember(options, platform, damage).RefusalAfter(failure);
-        }
-    }
-
-    [LoggerMessage(5, LogLevel.Error, "{Damage}; the other members give the node new data", EventName = "Repairing")]
-    private static partial void LogRepairing(ILogger logger, string damage);
-
-    [LoggerMessage(
-        6, LogLevel.Warning, "snapshot {Snapshot} of another member has replaced the damaged data",
-        EventName = "Repaired")]
-    private static partial void LogRepaired(ILogger logger, SnapshotId snapshot);
 
     [LoggerMessage(
         7, LogLevel.Warning, "Shards is {Wanted}, but the store keeps its {Stored} shards", EventName = "OtherShards")]

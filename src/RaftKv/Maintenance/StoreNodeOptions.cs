@@ -1,10 +1,11 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Server;
 
 namespace RaftKv.Maintenance;
 
-/// <summary>The options of a <see cref="StoreNode"/>, as its operator has given them.</summary>
+/// <summary>The operator's options for a <see cref="StoreNode"/> or a <see cref="MachineNode{TResult}"/>.</summary>
 /// <param name="Server">The options of the server. The data decides whether it has shards.</param>
 /// <param name="Directory">The name of the data directory, for messages.</param>
 /// <param name="Failed">Called when a fault has stopped a replica. Then the process must end.</param>
@@ -12,6 +13,12 @@ internal sealed record StoreNodeOptions(KvServerOptions Server, string Directory
 {
     /// <summary>The number of shards; see <see cref="StoreLayout"/>.</summary>
     public int Shards { get; init; }
+
+    /// <summary>The number of groups of a user's state machine; 0: the node has a store.</summary>
+    public int MachineGroups { get; init; }
+
+    /// <summary>Whether the node runs in the host of a user's program, so that advice names its settings.</summary>
+    public bool IsHosted { get; init; }
 
     /// <summary>The members that the options name.</summary>
     public IReadOnlyList<Member> Members { get; init; } = [];
@@ -32,4 +39,8 @@ internal sealed record StoreNodeOptions(KvServerOptions Server, string Directory
 
     /// <summary>Called when the server of a group has started, before it does anything.</summary>
     public Action<KvServer>? Started { get; init; }
+
+    /// <summary>Writes the first configuration of all groups of a node without shards.</summary>
+    public Task FoundAsync(NodeId self, Configuration founders, IDisk disk) => ClusterFounding.WriteAsync(
+        Server.ClusterId, self, founders, Server.Storage, disk, shards: 0, groups: Math.Max(1, MachineGroups));
 }

@@ -199,7 +199,10 @@ internal sealed class ChannelConnection : IRpcDialerOwner, ICallOwner, IDisposab
 
     /// <summary>A full connection has the same outcome whichever end has the lower limit, so callers retry.</summary>
     private static RpcResult ResultOf(RequestRejection rejection) =>
-        RpcResult.Failed(rejection.IsTemporary ? RpcOutcome.NotSent : RpcOutcome.Rejected, rejection.Reason);
+        RpcResult.Failed(rejection.IsTemporary ? RpcOutcome.NotSent : RpcOutcome.Rejected, rejection.Reason) with
+        {
+            HasServiceRun = rejection.HasRun,
+        };
 
     private void NoteArrival()
     {

@@ -151,10 +151,13 @@ internal sealed class RpcReply : IClientFlow
     }
 
     /// <summary>Says that the request was not processed. The client may try another server.</summary>
-    public void Reject(string reason, bool isTemporary = false)
+    public void Reject(string reason, bool isTemporary = false) => Reject(new RequestRejection(reason, isTemporary));
+
+    /// <inheritdoc cref="Reject(string, bool)"/>
+    public void Reject(RequestRejection rejection)
     {
         if (Take() is { } connection)
-            connection.Answer(ReplyCodec.WriteRejection(connection.Frames, _correlation, new(reason, isTemporary)));
+            connection.Answer(ReplyCodec.WriteRejection(connection.Frames, _correlation, rejection));
     }
 
     private RpcServerConnection? Take()

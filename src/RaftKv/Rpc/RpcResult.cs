@@ -40,6 +40,9 @@ internal readonly record struct RpcResult(RpcOutcome Outcome, KvReply? Reply, st
     /// <summary>The response of a service that answers with any bytes.</summary>
     public ReadOnlyMemory<byte> Body { get; init; }
 
+    /// <summary>Whether a user's service has got the rejected request, and has thrown.</summary>
+    public bool HasServiceRun { get; init; }
+
     /// <summary>Whether the connection has failed because of TLS.</summary>
     public TlsFault TlsFault { get; init; }
 

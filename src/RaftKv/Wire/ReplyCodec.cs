@@ -68,7 +68,12 @@ internal static class ReplyCodec
     /// <summary>Creates the frame that rejects a request.</summary>
     public static ReadOnlySpan<byte> WriteRejection(FrameWriter frames, ulong correlation, RequestRejection rejection)
     {
-        var message = new Protocol.Rejection { Reason = rejection.Reason, IsTemporary = rejection.IsTemporary };
+        var message = new Protocol.Rejection
+        {
+            Reason = rejection.Reason,
+            IsTemporary = rejection.IsTemporary,
+            HasRun = rejection.HasRun,
+        };
         return Body.Write(frames, FrameKind.Rejection, correlation, message);
     }
 
@@ -78,7 +83,7 @@ internal static class ReplyCodec
         [NotNullWhen(false)] out string? error)
     {
         rejection = Body.TryParse(_rejection, body, out var parsed, out error)
-            ? new RequestRejection(parsed.Reason, parsed.IsTemporary)
+            ? new RequestRejection(parsed.Reason, parsed.IsTemporary) { HasRun = parsed.HasRun }
             : null;
         return rejection is not null;
     }

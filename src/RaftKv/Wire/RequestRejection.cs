@@ -5,6 +5,6 @@ namespace RaftKv.Wire;
 /// <param name="IsTemporary">Whether the same request may succeed on this connection later.</param>
 internal sealed record RequestRejection(string Reason, bool IsTemporary = false)
 {
-    /// <summary>Begins the reason if a user's service has thrown. It may have done a part of its work.</summary>
-    public const string ServiceHasFailed = "the service has failed: ";
+    /// <summary>Whether a user's service has thrown. It may have done a part of its work.</summary>
+    public bool HasRun { get; init; }
 }

@@ -145,7 +145,7 @@ public sealed class ClassPermissionTests
             }
             """));
         var section = new ConfigurationBuilder().AddJsonStream(json).Build();
-        return ClassHostOptions.Read(section).ToServerOptions(_code).Permissions!;
+        return ServerHostOptions.Read(section).ToServerOptions(_code).Permissions!;
     }
 
     /// <summary>Runs a test whose clients have a certificate with a name. No list has the servers.</summary>

@@ -18,7 +18,7 @@ public sealed class ClassReadinessTests
         await lab.RestAsync();
 
         Assert.Empty(await PassingAsync(lab, HealthQuery));
-        Assert.Equal([1, 2, 3], await PassingAsync(lab, ClassReadiness.Query));
+        Assert.Equal([1, 2, 3], await PassingAsync(lab, ServerReadiness.Query));
     });
 
     [Fact]
@@ -30,10 +30,10 @@ public sealed class ClassReadinessTests
         await lab.RestAsync();
 
         Assert.Empty(await PassingAsync(lab, HealthQuery));
-        Assert.Equal([1], await PassingAsync(lab, ClassReadiness.Query));
+        Assert.Equal([1], await PassingAsync(lab, ServerReadiness.Query));
 
         await lab.LeadAsync(2);
-        Assert.Contains(2, await PassingAsync(lab, ClassReadiness.Query));
+        Assert.Contains(2, await PassingAsync(lab, ServerReadiness.Query));
     });
 
     [Fact]
@@ -42,7 +42,7 @@ public sealed class ClassReadinessTests
         await lab.JoinAsync(4);
 
         Assert.Equal([1, 2, 3, 4], await PassingAsync(lab, HealthQuery));
-        Assert.Equal([1, 2, 3], await PassingAsync(lab, ClassReadiness.Query));
+        Assert.Equal([1, 2, 3], await PassingAsync(lab, ServerReadiness.Query));
     });
 
     private static async Task<List<int>> PassingAsync(ClassLab lab, string query)

@@ -82,13 +82,20 @@ internal static class SnapshotCommand
     private static Command CreateVerify()
     {
         var (file, skipHash) = (BackupArgument(), SkipHashCheck());
+        var ofMachine = MachineBackups.Flag();
         var command = new Command("verify", "Read a whole backup, check it, and say what it contains.")
         {
-            file, skipHash,
+            file, skipHash, ofMachine,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
+            if (parsed.GetValue(ofMachine))
+            {
+                JsonOutput.Print(parsed, await MachineBackups.VerifyAsync(backup, output, cancellationToken));
+                return ExitCode.Good;
+            }
+
             var json = await EtcdSnapshotFile.RecognizesAsync(backup)
                 ? await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output, cancellationToken).VerifyAsync()
                 : BackupJson.OfVerified(backup, await DescribeAsync(backup, output, cancellationToken));
@@ -110,7 +117,10 @@ internal static class SnapshotCommand
         });
         var disableAuth = UsersInBackup.DisableOption();
         var ofShards = new ShardRestoreFlags();
-        flags.AddTo(command, [bump, compacts, skipHash, disableAuth, .. ofShards.All, .. ofEtcd.All]);
+        var ofMachine = MachineBackups.Flag();
+        var otherGroups = MachineBackups.OtherGroups();
+        Option[] ofStore = [bump, compacts, skipHash, disableAuth, .. ofShards.All];
+        flags.AddTo(command, [.. ofStore, .. ofEtcd.All, ofMachine, otherGroups]);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
@@ -121,7 +131,18 @@ internal static class SnapshotCommand
             if (by == 0 && parsed.GetValue(compacts))
                 throw new UsageException("--mark-compacted needs a --bump-revision above 0.");
             var disablesAuth = parsed.GetValue(disableAuth);
-            if (isOfEtcd)
+            string[] others = [.. (parsed.GetValue(otherGroups) ?? []).Select(Existing)];
+            if (others.Length > 0 && !parsed.GetValue(ofMachine))
+                throw new UsageException("--other-group needs --state-machine.");
+            if (parsed.GetValue(ofMachine))
+            {
+                if (Array.Find(ofStore, option => parsed.GetResult(option) is { Implicit: false }) is { } unfit)
+                    throw new UsageException($"{unfit.Name} applies to a store, so leave it out with --state-machine.");
+                RequireFit(options, founders, shards: 0);
+                ofEtcd.AssignLogDirectory(parsed, options);
+                await MachineBackups.RestoreAsync([backup, .. others], options, founders);
+            }
+            else if (isOfEtcd)
             {
                 RequireFit(options, founders, shards: 0);
                 ofShards.RequireNoCopies(parsed);
@@ -170,7 +191,7 @@ internal static class SnapshotCommand
             """;
     }
 
-    private static string MembersOf(Configuration members) =>
+    public static string MembersOf(Configuration members) =>
         string.Join(", ", members.Members.Select(member => $"{member.Id.Value} at {member.Address}"));
 
     private static Argument<string> BackupArgument() =>
@@ -233,10 +254,15 @@ internal static class SnapshotCommand
         var details = new List<string>();
         var hasClass = false;
         IReadOnlyList<VerifiedPart> parts;
-        using (var progress = new BackupProgress(output, "verifying"))
+        try
         {
+            using var progress = new BackupProgress(output, "verifying");
             var disk = progress.Reading(path, out var name, cancellationToken);
             parts = await StoreBackup.VerifyAsync(disk, name, NoteContent, NodeMemory.ForReading());
+        }
+        catch (IOException unreadable) when (unreadable.InnerException is InvalidDataException)
+        {
+            throw new IOException($"{unreadable.Message} {MachineBackups.Advice}", unreadable.InnerException);
         }
 
         await output.WriteLineAsync($"{path} {Screen.Paint(output, "is whole", Tone.Good)}:");

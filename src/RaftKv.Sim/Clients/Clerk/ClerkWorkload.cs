@@ -43,7 +43,7 @@ internal sealed class ClerkWorkload : IWorkload
         if (configuration.Operations is { } settings)
         {
             cluster.Configure(options => settings.Configure(options, configuration));
-            _tally = settings.HasTally ? new TallyService(_world, cluster, configuration.Nodes) : null;
+            _tally = settings.HasTally ? new TallyService(_world, cluster, configuration) : null;
             _users = settings.HasUsers ? UserSetup.Begin(_world, cluster, settings) : null;
             if (_users is not null && settings.UsersChangeEvery > TimeSpan.Zero)
                 _exchanges = new RoleExchanges(_world, cluster, _users, settings.UsersChangeEvery);

@@ -5,6 +5,7 @@ using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using RaftKv.Wire;
@@ -20,6 +21,9 @@ internal sealed class TallyService
     private const string Property = "a proposal's outcome is true";
     private const byte Propose = 0, Query = 1, QueryStale = 2, NoAnswer = 255;
 
+    /// <summary>A few entries, so that a slow leader answers Busy, and a slow follower needs a snapshot.</summary>
+    private const int SlowLogBytes = 300;
+
     private static readonly GroupId _group = new(7);
     private static readonly ServiceId _service = new(ServiceId.FirstFree);
 
@@ -31,10 +35,16 @@ internal sealed class TallyService
     private readonly List<long> _committed = [];
     private readonly HashSet<long> _received = [];
     private readonly HashSet<long> _refused = [];
+    private readonly SeedConfiguration _configuration;
+
+    // The slow tally that each host has run last. It leaves its state to the next one.
+    private readonly Dictionary<int, SlowMachine<int>> _slow = [];
     private long _lastNumber;
 
-    public TallyService(SimWorld world, SimCluster cluster, int nodes)
+    public TallyService(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     {
+        var nodes = configuration.Nodes;
+        _configuration = configuration;
         (_world, _cluster, _nodes, _checks, _hasData) = (world, cluster, nodes, new(nodes), new bool[nodes]);
         cluster.ServerStarted += Serve;
     }
@@ -106,7 +116,8 @@ internal sealed class TallyService
         var members = _cluster.Addresses.Take(_nodes).Select((at, i) => new Member(new(i + 1), at, MemberRole.Voter));
         var start = _hasData[host] ? FirstStart.Refused : FirstStart.Founds(new Configuration(members));
         var tally = new Tally(_committed);
-        var checks = new ReplicaChecks(_checks, _world.Scheduler, () => tally.StateHash) { Group = _group };
+        var slow = _configuration.Operations!.HasSlowTally ? CreateSlow(host, platform) : null;
+        var checks = new ReplicaChecks(_checks, _world.Scheduler, () => State().StateHash) { Group = _group };
         try
         {
             // A tally gets few commands, so it needs frequent snapshots to have any.
@@ -117,22 +128,39 @@ internal sealed class TallyService
                 SnapshotLogPercent = 0,
                 TrailingEntries = 0,
             };
-            var replica = await server.Node.StartGroupAsync(_group, own, tally, checks);
+            var replica = slow is null
+                ? await server.Node.StartGroupAsync(_group, own, tally, checks)
+                : await server.Node.StartGroupAsync(
+                    _group, own with { MaxLogBytes = SlowLogBytes }, new AsyncMachine<int>(slow, platform), checks);
             if (platform.Loop.IsStopped)
                 return;
             _hasData[host] = true;
             replica.Failed += failure => _cluster.Hosts[host].FaultHandler!(failure);
             checks.Started(replica.Raft);
-            server.Node.Serve(_service, (_, request) => AnswerAsync(replica, tally, request));
+            server.Node.Serve(_service, (_, request) => AnswerAsync(replica, State, request));
         }
         catch (ObjectDisposedException)
         {
             // The node was shut down in order. Its host will start it again.
         }
+
+        IStateMachine<int> State() => slow?.State ?? tally;
+    }
+
+    private SlowMachine<int> CreateSlow(int host, NodePlatform platform)
+    {
+        var choose = _world.Decisions.Stream(Lanes.Cluster.MachineDelays);
+        var left = _slow.GetValueOrDefault(host)?.State ?? new Tally(_committed);
+        return _slow[host] = new SlowMachine<int>(left, () => new Tally(_committed), platform, DrawDelay);
+
+        // The checks of a cluster at rest allow for no long call.
+        TimeSpan DrawDelay() => _world.Now < _configuration.Faults.Duration
+            ? SlowMachine<int>.DrawDelay(choose, callsPerLongOne: 12, longest: 10 * _configuration.ElectionTimeout)
+            : TimeSpan.Zero;
     }
 
     private async Task<ReadOnlyMemory<byte>> AnswerAsync(
-        Replica<int> replica, Tally tally, ReadOnlyMemory<byte> request)
+        Replica<int> replica, Func<IStateMachine<int>> state, ReadOnlyMemory<byte> request)
     {
         // The network may repeat a request.
         if (!_received.Add(BitConverter.ToInt64(request.Span[1..])))
@@ -145,7 +173,7 @@ internal sealed class TallyService
 
         var (read, count) = request.Span[0] == Query
             ? await replica.QueryAsync(default)
-            : (await replica.ReadStaleAsync(), tally.Query(default));
+            : (await replica.ReadStaleAsync(), state().Query(default));
         return Reply(read.Status == ReadStatus.Ready ? (byte)ProposalStatus.Applied : NoAnswer, count);
 
         static byte[] Reply(byte status, int count) => [status, .. BitConverter.GetBytes(count)];

@@ -37,7 +37,7 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
         if (restores)
             SaveBackups();
         // Otherwise the programs found their other groups again, beside a restored first one.
-        _restoresAllGroups = Swarm.Often(choose, "restores all groups");
+        _restoresAllGroups = Swarm.Often(choose, "restores all groups") || cluster.Programs[0].IsHosted;
         var absent = choose.One(cluster.Programs, "absent");
         Begin(cluster.Programs, "first", restores);
         Begin([.. cluster.Programs.Where(program => program != absent)], "second", restores);

@@ -1,6 +1,8 @@
+using System.Runtime.ExceptionServices;
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
 using RaftKv.Server;
@@ -15,7 +17,7 @@ namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// A user's program on a host. It starts its node as the manual shows, with the default options. Unlike a
-/// <see cref="Machine"/>, it has no host that could add a protection.
+/// <see cref="Machine"/>, most such programs have no host that could add a protection.
 /// </summary>
 internal sealed class EmbeddedProgram
 {
@@ -27,6 +29,10 @@ internal sealed class EmbeddedProgram
     private readonly EmbeddedSettings _settings;
     private readonly Configuration _founders;
     private readonly SortedDictionary<GroupId, Replica<string?>> _replicas = [];
+    private readonly IDecisions _delays;
+
+    // The asynchronous machines of the last start. Each leaves its state to the next one, whatever the directory is.
+    private readonly Dictionary<GroupId, SlowMachine<string?>> _slow = [];
     private RaftNode? _node;
     private bool _isInstalled;
 
@@ -34,6 +40,7 @@ internal sealed class EmbeddedProgram
     {
         _settings = settings;
         _founders = founders;
+        _delays = world.Decisions.Stream(Lanes.Cluster.MachineDelays);
         Self = self;
         IsOlder = settings.BeginsOlder;
         var first = settings.Entry == EmbeddedEntry.GroupsWithoutFirst ? 1 : 0;
@@ -56,6 +63,9 @@ internal sealed class EmbeddedProgram
     public bool Inits { get; set; }
 
     public bool IsOlder { get; set; }
+
+    /// <summary>Whether a host starts the groups. It always runs all of them, in their order.</summary>
+    public bool IsHosted => _settings.Entry == EmbeddedEntry.HostedGroups;
 
     /// <summary>The node; null until all its groups have started, and after its process has ended.</summary>
     public RaftNode? Node => _node is { Loop.IsStopped: false } ? _node : null;
@@ -109,7 +119,9 @@ internal sealed class EmbeddedProgram
             platform = platform with { Network = new NamedPeers(platform.Network, IsMember, host => host) };
         if (_settings.Ending == EmbeddedEnding.SmallHeap)
             platform = platform with { Memory = new MemoryBudget(SmallHeapBytes) };
-        _node = await (_settings.Entry == EmbeddedEntry.Store ? StartStoreAsync(platform) : StartNodeAsync(platform));
+        _node = await (_settings.Entry == EmbeddedEntry.Store ? StartStoreAsync(platform)
+            : IsHosted ? StartHostedAsync(platform)
+            : StartNodeAsync(platform));
         Inits = false;
     }
 
@@ -121,15 +133,45 @@ internal sealed class EmbeddedProgram
         FirstStart = Inits || _settings.KeepsFounds ? FirstStart.Founds(_founders) : FirstStart.Refused,
     };
 
+    private KvServerOptions ServerOptions() => new()
+    {
+        ClusterId = SimCluster.ClusterId,
+        Address = Self.Address,
+        Replica = ReplicaOptions(),
+        Versions = Versions,
+    };
+
+    private async Task<RaftNode> StartHostedAsync(NodePlatform platform)
+    {
+        var server = ServerOptions() with { Replica = ReplicaOptions() with { FirstStart = FirstStart.Refused } };
+        var options = new StoreNodeOptions(server, Directory, ExceptionDispatchInfo.Throw)
+        {
+            Members = _founders.Members,
+            MachineGroups = _settings.Groups,
+            IsHosted = true,
+        };
+        if (Inits && !NewStorage.HasData(await platform.Disk.ListAsync()))
+            await options.FoundAsync(Self.Id, _founders, platform.Disk);
+        var hosted = await MachineNode<string?>.StartAsync(options, new(CreateSlow), platform);
+        foreach (var (number, replica) in hosted.Replicas.Index())
+            _replicas[new GroupId(number)] = replica;
+        hosted.Node.Serve(Service, ProposeAsync);
+        return hosted.Node;
+    }
+
+    private AsyncMachine<string?> CreateSlow(GroupId group, NodePlatform platform)
+    {
+        var left = _slow.GetValueOrDefault(group)?.State ?? new TextTable();
+        _slow[group] = new SlowMachine<string?>(left, () => new TextTable(), platform, DrawDelay);
+        return new AsyncMachine<string?>(_slow[group], platform);
+
+        TimeSpan DrawDelay() =>
+            SlowMachine<string?>.DrawDelay(_delays, callsPerLongOne: 30, longest: TimeSpan.FromSeconds(1));
+    }
+
     private async Task<RaftNode> StartStoreAsync(NodePlatform platform)
     {
-        var options = new KvServerOptions
-        {
-            ClusterId = SimCluster.ClusterId,
-            Address = Self.Address,
-            Replica = ReplicaOptions(),
-            Versions = Versions,
-        };
+        var options = ServerOptions();
         Store = await KvServer.StartAsync(options, platform);
         // Only the first member has the etcd API. These are its services, without the web server.
         if (_settings.Ending == EmbeddedEnding.Users && Self.Id.Value == 1)

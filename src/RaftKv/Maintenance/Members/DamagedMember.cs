@@ -14,8 +14,9 @@ internal sealed class DamagedMember(StoreNodeOptions options, NodePlatform platf
 {
     private KvServerOptions Server => options.Server;
 
-    private MemberAdvice Advice =>
-        Server.KeyValue.Class is not null ? MemberAdvice.ForClass : options.Plan?.Advice ?? MemberAdvice.ForServe;
+    private MemberAdvice Advice => options.IsHosted || Server.KeyValue.Class is not null
+        ? MemberAdvice.ForClass
+        : options.Plan?.Advice ?? MemberAdvice.ForServe;
 
     private string Replace => $"move its directory away, and replace this member. {Advice.Replace}";
 
@@ -63,6 +64,10 @@ internal sealed class DamagedMember(StoreNodeOptions options, NodePlatform platf
             + "data, keep all directories, and recover an undamaged member, or restore a backup into new ones.",
         failure);
 
+    /// <summary>The error for a member that cannot be repaired, because a repair restores only one group.</summary>
+    public IOException RefusalOfSeveralGroups() => Refusal(
+        $"A node with several groups cannot repair itself. If the others have a leader, {Replace}", damage);
+
     /// <summary>The error for a member whose files and options name no other one.</summary>
     /// <param name="id">The id with which a recovery would run.</param>
     public async Task<IOException> RefusalWhenAloneAsync(NodeId id)
@@ -71,7 +76,7 @@ internal sealed class DamagedMember(StoreNodeOptions options, NodePlatform platf
         // The entries that have added the others may be lost. A caller is no proof, so it gives the node no data.
         if (await ListenAsync() is { } caller)
             return Refusal($"{Alone} But {caller} takes it for a member. If that cluster works, {Replace}", damage);
-        var rescue = await CanSalvageAsync(id)
+        var rescue = options.MachineGroups == 0 && await CanSalvageAsync(id)
             ? $"To keep what is whole before the damage, {Advice.Recover}. Or restore a backup."
             : "Too little is whole for a recovery, so keep this directory, and restore a backup into a new one.";
         return Refusal($"{Alone} If it has other members, start them first. {rescue}", damage);

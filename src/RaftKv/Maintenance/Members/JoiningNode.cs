@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
 using RaftKv.Server;
 
 namespace RaftKv.Maintenance;
@@ -14,7 +13,7 @@ internal sealed partial class JoiningNode
 {
     private readonly RaftNode _node;
     private readonly ClusterIncarnation _life;
-    private readonly Replica<KvResult> _replica;
+    private readonly IReplica _replica;
     private readonly KvServerOptions _options;
     private readonly ILogger _log;
     private readonly NamedMember[] _named;
@@ -24,7 +23,7 @@ internal sealed partial class JoiningNode
     private readonly HashSet<(string Caller, bool IsForeign)> _warnedOf = [];
 
     private JoiningNode(
-        RaftNode node, Replica<KvResult> replica, ClusterIncarnation life, StoreNodeOptions options, ILogger log)
+        RaftNode node, IReplica replica, ClusterIncarnation life, StoreNodeOptions options, ILogger log)
     {
         _node = node;
         _life = life;
@@ -44,7 +43,7 @@ internal sealed partial class JoiningNode
     private bool HasAskedAll => Array.TrueForAll(_named, member => member.WasAsked);
 
     /// <summary>Guards a node that has just started, if it has no data.</summary>
-    public static void Guard(RaftNode node, Replica<KvResult> replica, StoreNodeOptions options, ILogger log)
+    public static void Guard(RaftNode node, IReplica replica, StoreNodeOptions options, ILogger log)
     {
         if (node is not { Founding: 0, Life: { } life } || !replica.Raft.IsBlank)
             return;

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Storage;
 
@@ -13,7 +12,7 @@ namespace RaftKv.Maintenance;
 /// <see cref="MemberPublisher"/> says that a founder has run only when its directory has entered the cluster. So a
 /// cluster that knows it any earlier has known another directory, whose votes and entries are lost.
 /// </remarks>
-internal sealed class LateFounder(RaftNode node, Replica<KvResult> replica, KvServerOptions options, MemberPlan plan)
+internal sealed class LateFounder(RaftNode node, IReplica replica, KvServerOptions options, MemberPlan plan)
 {
     /// <summary>The servers that were asked, and whether the member may hear them.</summary>
     private readonly Dictionary<(NodeId Server, ulong Incarnation), bool> _mayHear = [];

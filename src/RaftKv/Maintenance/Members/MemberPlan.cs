@@ -23,7 +23,7 @@ internal sealed record MemberPlan(MemberProfile Profile, Configuration Initial, 
     public string? AdvertisedAddress { get; init; }
 
     /// <summary>
-    /// Whether the member is the server of a class. Its options name its cluster and its first id. They never say that
+    /// Whether the member runs in a user's host. Its options name its cluster and its first id. They never say that
     /// the cluster exists, so it waits to be added if the running cluster has no member at its address.
     /// </summary>
     public bool IsOfClass { get; private init; }

@@ -1,7 +1,6 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;
 
@@ -18,7 +17,7 @@ internal sealed partial class MemberPublisher : IDisposable
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly RaftNode _node;
-    private readonly Replica<KvResult> _replica;
+    private readonly IReplica _replica;
     private readonly KvServerOptions _options;
     private readonly MemberPlan _plan;
     private readonly ILogger _log;
@@ -30,7 +29,7 @@ internal sealed partial class MemberPublisher : IDisposable
 
     /// <summary>Begins to publish.</summary>
     public MemberPublisher(
-        RaftNode node, Replica<KvResult> replica, KvServerOptions options, MemberPlan plan, ILogger log)
+        RaftNode node, IReplica replica, KvServerOptions options, MemberPlan plan, ILogger log)
     {
         (_node, _replica, _options, _plan, _log) = (node, replica, options, plan, log);
         _note = (plan.Profile with { HasRun = true }).ToNote();

@@ -54,7 +54,7 @@ internal static class MemberStart
             if (names.Contains(LayoutFile.Name) && !names.Contains(NewStorage.Marker))
                 throw MissingStorageException.OfLostLog(plan.Advice.Replace);
             plan.Addresses.Learn(founders, LogIndex.Zero);
-            await RaftNode.FoundAsync(server.ClusterId, decision.Id, founders, server.Storage, platform.Disk);
+            await options.FoundAsync(decision.Id, founders, platform.Disk);
         }
         else if (decision.Joins is { } cluster)
         {
@@ -68,8 +68,20 @@ internal static class MemberStart
         return await OpenAsync(As(options, server, decision.Id), platform);
     }
 
+    /// <summary>Keeps a node whose first group has just started out of the clusters that it must not enter.</summary>
+    public static void Guard(RaftNode node, IReplica first, StoreNodeOptions options, ILogger log)
+    {
+        if (options.Plan is { } plan)
+            node.Lives.MayEnterLate = new LateFounder(node, first, options.Server, plan).MayHear;
+        JoiningNode.Guard(node, first, options, log);
+        node.Health.Configured = options.Members;
+    }
+
+    /// <summary>Only a store can have shards.</summary>
     private static async Task<(StoreNodeOptions, int)> OpenAsync(StoreNodeOptions options, NodePlatform platform) =>
-        (options, await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk));
+        options.MachineGroups > 0
+            ? (options, 0)
+            : (options, await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk));
 
     /// <summary>A new member may restart before it has got an entry. It does not vote while its log is empty.</summary>
     private static StoreNodeOptions As(StoreNodeOptions options, KvServerOptions server, NodeId id) => options with

@@ -43,7 +43,8 @@ internal sealed class BytesService(AnswerRequest answer, NodePlatform platform) 
         catch (Exception failure) when (failure is not (InvariantViolationException or OutOfMemoryException))
         {
             _failures.Add(client, $"{failure}");
-            reply.Reject(RequestRejection.ServiceHasFailed + DescribeForClient(failure));
+            var reason = $"the service has failed: {DescribeForClient(failure)}";
+            reply.Reject(new RequestRejection(reason) { HasRun = true });
             return;
         }
 

@@ -192,7 +192,7 @@ public sealed class RaftNode : IDisposable
     /// <exception cref="IOException">The disk fails, or contains the data of another node or cluster.</exception>
     public static Task FoundAsync(
         string clusterId, NodeId self, Configuration founders, StorageOptions storage, IDisk disk, int shards = 0) =>
-        ClusterFounding.WriteAsync(clusterId, self, founders, storage, disk, shards);
+        ClusterFounding.WriteAsync(clusterId, self, founders, storage, disk, shards, groups: shards + 1);
 
     /// <summary>
     /// Adds a service of your own to the node. It shares the node's address and connections. Clients call it with a
@@ -360,6 +360,7 @@ public sealed class RaftNode : IDisposable
     {
         // A callback of the replica may be the caller. Its turn must end before the group can start again.
         await Task.Yield();
+        await replica.Owner.WaitForCallsAsync();
         var log = replica.Raft.Log;
         var entries = new List<LogEntry>();
         for (var index = log.FirstIndex; index <= log.LastIndex; index = index.Next)
@@ -378,7 +379,8 @@ public sealed class RaftNode : IDisposable
         _stopping.Remove(group);
     }
 
-    private async Task<NodeStorage> OpenStorageAsync(FirstStart firstStart)
+    /// <summary>Reads the log, unless an earlier call has done so.</summary>
+    internal async Task<NodeStorage> OpenStorageAsync(FirstStart firstStart)
     {
         _storage ??= OpenAsync();
         return await _storage;

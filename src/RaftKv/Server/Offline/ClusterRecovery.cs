@@ -18,14 +18,22 @@ public sealed class ClusterRecovery : IDisposable
 {
     private readonly NodeStorage _storage;
     private readonly Member _self;
-    private readonly ulong _founding;
     private readonly List<Persister> _recovered = [];
 
     private ClusterRecovery(NodeStorage storage, Member self, ulong founding) =>
-        (_storage, _self, _founding) = (storage, self, founding);
+        (_storage, _self, Founding) = (storage, self, founding);
 
     /// <summary>The groups that are not added yet.</summary>
     public IReadOnlyCollection<GroupId> Groups => [.. _storage.Unopened];
+
+    /// <summary>The fingerprint of the new cluster.</summary>
+    internal ulong Founding { get; }
+
+    /// <summary>Members that join the new cluster need ids above this one.</summary>
+    internal int HighestId { get; private set; }
+
+    /// <summary>The commands that were left out so far.</summary>
+    internal List<UnreadableEntry> Unreadable { get; } = [];
 
     /// <summary>Opens the data of a stopped node.</summary>
     /// <param name="clusterId">The cluster's name. It does not change.</param>
@@ -54,13 +62,16 @@ public sealed class ClusterRecovery : IDisposable
         var stored = await _storage.OpenGroupAsync(group, FirstStart.Refused);
         var (persister, state) = stored;
         _recovered.Add(persister);
-        var (_, last, old) = await StoredMembers.ReadAsync(stored, null);
+        var members = await StoredMembers.ReadAsync(stored, machine.WhyUnreadable);
+        var (_, last, old) = members;
         if (old.Members.Count == 0)
             throw NeverAMember(_self.Id);
+        HighestId = Math.Max(HighestId, old.HighestId.Value);
+        Unreadable.AddRange(members.Unreadable);
         await StoredState.ReplayAsync(stored, machine);
         await StoredState.ReplaceAsync(
             persister, new SnapshotId(last.Next, state.HardState.Term.Next),
-            new Configuration([_self], old.HighestId, _founding), machine.Cut());
+            new Configuration([_self], old.HighestId, Founding), machine.Cut());
     }
 
     /// <summary>Makes the node the only member of a new cluster, in all groups at once.</summary>

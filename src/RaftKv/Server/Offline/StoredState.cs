@@ -13,19 +13,30 @@ internal static class StoredState
     public static async Task ReplayAsync<TResult>(Recovered stored, IStateMachine<TResult> machine)
     {
         var (persister, state) = stored;
+        var asynchronous = machine as AsyncMachine<TResult>;
+        if (asynchronous is not null)
+            await asynchronous.ClearAsync();
         if (state.Snapshot != SnapshotId.None)
-            await persister.RestoreSnapshotAsync(state.Snapshot, new ReplicaRestore(machine.BeginRestore()));
-        Apply(state.Entries.Where(entry => entry.Index > state.Snapshot.Index), machine);
+        {
+            var restore = new ReplicaRestore(machine.BeginRestore());
+            await persister.RestoreSnapshotAsync(state.Snapshot, restore);
+            await restore.Ended;
+        }
+
+        foreach (var entry in CommandsAmong(state.Entries.Where(entry => entry.Index > state.Snapshot.Index), machine))
+        {
+            if (asynchronous is not null)
+                await asynchronous.ApplyAsync(entry.Index, entry.Data);
+            else
+                machine.Apply(entry.Index, entry.Data);
+        }
     }
 
     /// <summary>Applies the commands among some entries, except those that the state machine cannot read.</summary>
     public static void Apply<TResult>(IEnumerable<LogEntry> entries, IStateMachine<TResult> machine)
     {
-        foreach (var entry in entries)
-        {
-            if (entry.Kind == EntryKind.Command && machine.WhyUnreadable(entry.Data) is null)
-                machine.Apply(entry.Index, entry.Data);
-        }
+        foreach (var entry in CommandsAmong(entries, machine))
+            machine.Apply(entry.Index, entry.Data);
     }
 
     /// <summary>
@@ -40,8 +51,12 @@ internal static class StoredState
         Persister group, SnapshotId snapshot, Configuration members, ISnapshotCut state, Func<Task>? prepareNext = null)
     {
         using (var cut = new ReplicaCut(members, state))
-            await group.SaveSnapshotAsync(snapshot, cut, prepareNext ?? (static () => Task.CompletedTask));
+            await group.SaveSnapshotAsync(snapshot, cut, prepareNext ?? cut.WaitAsync);
         group.Append(new(1, StorageWriteKind.HardState) { HardState = new(snapshot.Term, NodeId.None) });
         group.Append(new(2, StorageWriteKind.Reset) { Snapshot = snapshot });
     }
+
+    private static IEnumerable<LogEntry> CommandsAmong<TResult>(
+        IEnumerable<LogEntry> entries, IStateMachine<TResult> machine) =>
+        entries.Where(entry => entry.Kind == EntryKind.Command && machine.WhyUnreadable(entry.Data) is null);
 }

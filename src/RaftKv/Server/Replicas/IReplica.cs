@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Scheduling;
 
 namespace RaftKv.Server;
 
@@ -16,6 +17,12 @@ internal interface IReplica : IDisposable
 
     /// <summary>The service that the replica runs for.</summary>
     IReplicaOwner Owner { get; }
+
+    /// <summary>Tells of changes of the role and the members.</summary>
+    ReplicaNotices Notices { get; }
+
+    /// <summary>Runs work that no caller awaits. Its failure stops the replica.</summary>
+    BackgroundWork Background { get; }
 
     /// <summary>The last entry that the state machine has applied.</summary>
     LogIndex Applied { get; }

@@ -125,6 +125,7 @@ internal sealed class MemorySnapshot<TResult>(
             }
 
             WriteStep(cut);
+            await cut.WaitAsync();
             await Task.Yield();
         }
     }

@@ -14,6 +14,10 @@ public sealed partial class Replica<TResult>
 
     StateTracker IReplicaLoop.State => State;
 
+    ReplicaNotices IReplica.Notices => Notices;
+
+    BackgroundWork IReplica.Background => Background;
+
     LogSpill IReplica.Spill => Spill;
 
     IReplicaDisk IReplica.Disk => Disk;

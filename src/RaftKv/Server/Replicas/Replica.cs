@@ -79,7 +79,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer) { Applied = recovered.Snapshot.Index };
         _persister.MoveWanted = Storage.PlanMove;
         // The owner's parts use the replica, so it comes last.
-        Owner = createOwner?.Invoke(this) ?? IReplicaOwner.None;
+        Owner = createOwner?.Invoke(this) ?? Async ?? IReplicaOwner.None;
+        Async?.CommandEnded = _inbox.ScheduleTurn;
         space.Loaded();
         persister.Account.Add(Disk);
         _inbox.WakeAt(_raft.NextDeadline);
@@ -151,7 +152,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal string? WhyBusy => _raft.WhyBusy ?? (_raft.Role == Role.Leader ? Overload?.Reason : null);
 
     private ProposalOutcome<TResult>? Overload =>
-        WaitsForSnapshot ? _logTooLong : _raft.Role == Role.Leader && Disk.IsLogFull ? _diskFull : null;
+        IsMachineBehind ? _machineBehind
+        : WaitsForSnapshot ? _logTooLong
+        : _raft.Role == Role.Leader && Disk.IsLogFull ? _diskFull : null;
 
     private bool PacesProposals => Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
 
@@ -244,11 +247,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     /// <summary>Queries the state machine linearizably, on the leader or on a follower.</summary>
     /// <returns>The answer. There is none without a leader, or if too many reads are waiting.</returns>
-    public async Task<(ReadOutcome Outcome, TResult? Answer)> QueryAsync(ReadOnlyMemory<byte> query)
-    {
-        var outcome = await ReadAsync();
-        return (outcome, outcome.Status == ReadStatus.Ready ? _machine.Query(query) : default);
-    }
+    public Task<(ReadOutcome Outcome, TResult? Answer)> QueryAsync(ReadOnlyMemory<byte> query) =>
+        QueryOrCancelAsync(query, CancellationToken.None);
 
     /// <summary>
     /// Completes when the state machine can be queried for a linearizable read. Query it at once, on the loop.
@@ -315,6 +315,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             return;
         _stopped = true;
         Background.Stop();
+        Async?.Close();
         CountLogMemory(0);
         _inbox.Dispose();
         _persister.Account.Remove(Disk);

@@ -32,6 +32,9 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
         return true;
     }
 
+    /// <summary>Waits until an asynchronous machine has the next piece, so that the loop does not spin.</summary>
+    public Task WaitAsync() => (state as AsyncCut)?.WaitAsync() ?? Task.CompletedTask;
+
     public void Dispose() => state.Dispose();
 
     private bool WriteNextOfState()

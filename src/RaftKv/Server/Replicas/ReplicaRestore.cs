@@ -13,6 +13,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     : ISnapshotRestore, IPausingRestore
 {
     private readonly MarkedRestore? _state = state is null ? null : new(state);
+    private readonly AsyncRestore? _async = state as AsyncRestore;
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
     private int _read;
     private Configuration? _configuration;
@@ -25,6 +26,9 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
 
     /// <summary>The configuration in force at the snapshot.</summary>
     public Configuration Configuration => _configuration ?? throw Malformed("ends before its configuration");
+
+    /// <summary>Completes when an asynchronous machine has its new state. Await it after the last chunk.</summary>
+    public Task Ended => _async?.Ended ?? Task.CompletedTask;
 
     /// <summary>The bytes of the snapshot so far.</summary>
     public long BytesRead { get; private set; }
@@ -58,7 +62,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
         _state?.BeginChanges();
     }
 
-    public Task WaitAsync() => Pause();
+    public Task WaitAsync() => _async?.WaitAsync() ?? Pause();
 
     public void Complete()
     {

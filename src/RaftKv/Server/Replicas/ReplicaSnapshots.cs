@@ -281,8 +281,9 @@ internal sealed class ReplicaSnapshots<TResult>(
         return limit - (unsaved * pacedBytes);
     }
 
-    private async Task EndStepAsync()
+    private async Task EndStepAsync(ReplicaCut cut)
     {
+        await cut.WaitAsync();
         if (!Paced.IsEmpty && !PacesCommands)
             replica.ScheduleTurn();
         await Task.Yield();
@@ -373,7 +374,8 @@ internal sealed class ReplicaSnapshots<TResult>(
         var logBytes = space.Cut();
         try
         {
-            var bytes = await persister.SaveSnapshotAsync(snapshot, cut, EndStepAsync, isChanges, IsSavingOptional);
+            var bytes = await persister.SaveSnapshotAsync(
+                snapshot, cut, () => EndStepAsync(cut), isChanges, IsSavingOptional);
             var isNewState = !isChanges && bytes is not null;
             space.Saved(logBytes, isNewState ? SnapshotHeader.FileBytesFor(bytes!.Value, persister.ChunkBytes) : null);
             return bytes;

@@ -15,12 +15,16 @@ internal static class ReplicaStart
         Func<Replica<TResult>, IReplicaOwner>? createOwner = null)
     {
         var (persister, state) = recovered;
+        var asynchronous = machine as AsyncMachine<TResult>;
         try
         {
+            if (asynchronous is not null)
+                await asynchronous.ClearAsync();
             if (state.Snapshot != SnapshotId.None)
             {
                 var restore = new ReplicaRestore(machine.BeginRestore());
                 await LoadAsync(persister, state.Snapshot, restore);
+                await restore.Ended;
                 state = state with { Configuration = restore.Configuration };
             }
 
@@ -36,6 +40,9 @@ internal static class ReplicaStart
         catch
         {
             persister.Dispose();
+            asynchronous?.Close();
+            if (asynchronous is not null)
+                await asynchronous.WaitForCallsAsync();
             throw;
         }
     }

@@ -38,6 +38,7 @@ internal sealed class SnapshotInstaller<TResult>(
         };
         _restore = restore;
         await persister.RestoreSnapshotAsync(snapshot, restore);
+        await restore.Ended;
         await snapshots.Delay();
         if (replica.IsStopped)
             return;

@@ -25,6 +25,15 @@ public enum Entry
     /// <summary>The start of <c>AddReplicated</c>.</summary>
     ClassHost,
 
+    /// <summary>The start of <c>AddRaftKvServer</c>.</summary>
+    StoreHost,
+
+    /// <summary>The start of <c>AddStateMachine</c>.</summary>
+    MachineHost,
+
+    /// <summary>The start of <c>AddAsyncStateMachine</c>.</summary>
+    AsyncMachineHost,
+
     /// <summary><c>KvServer.StartAsync</c> with a node of its own.</summary>
     Store,
 
@@ -36,6 +45,9 @@ public enum Entry
 
     /// <summary><c>RaftNode.StartGroupAsync</c>.</summary>
     StateMachine,
+
+    /// <summary><c>AsyncGroups.StartGroupAsync</c>.</summary>
+    AsyncStateMachine,
 
     /// <summary>The first release's <c>ReplicaServer</c>.</summary>
     ReplicaServer,
@@ -61,6 +73,9 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
     /// <summary>The etcd APIs of the last starts, by their ids.</summary>
     public Dictionary<int, EtcdServices> Etcd { get; } = [];
 
+    /// <summary>The nodes of the last starts that have a host, by their ids.</summary>
+    public Dictionary<int, IMemberNode> Hosted { get; } = [];
+
     public Configuration Founders =>
         new(Enumerable.Range(1, count).Select(id => new Member(new NodeId(id), AddressOf(id), MemberRole.Voter)));
 
@@ -68,7 +83,8 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
 
     public IReplica this[int id] => _running[id].Replica;
 
-    private bool HasStateMachine => entry is Entry.StateMachine or Entry.ReplicaServer;
+    private bool HasStateMachine => entry is Entry.StateMachine or Entry.AsyncStateMachine or Entry.ReplicaServer
+        or Entry.MachineHost or Entry.AsyncMachineHost;
 
     public string AddressOf(int id) => $"{rig.Host.Name}:{firstPort + id - 1}";
 
@@ -120,6 +136,13 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
             Etcd[id] = new EtcdServices(store, options, platform, new EtcdLimits(), new QuickHasher(platform, () => 1));
     }
 
+    /// <summary>Stops one node that has a host, in order.</summary>
+    public async Task StopAsync(int id)
+    {
+        await Hosted[id].StopAsync();
+        _running.Remove(id);
+    }
+
     public void Stop()
     {
         foreach (var services in Etcd.Values)
@@ -160,8 +183,30 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
         Assert.Equal(ProposalStatus.Applied, status);
     }
 
+    private static SlowMachine<string?> NewAsyncMachine(NodePlatform platform) =>
+        new(new TextTable(), () => new TextTable(), platform, () => Rig.Ms(1));
+
+    private StoreNodeOptions HostOptionsOf(KvServerOptions options) =>
+        new(options, Directory, _ => { }) { IsHosted = entry != Entry.Serve };
+
     private async Task<(IReplica, IDisposable)> StartStateMachineAsync(KvServerOptions options, NodePlatform platform)
     {
+        if (entry is Entry.MachineHost or Entry.AsyncMachineHost)
+        {
+            var machines = new GroupMachines<string?>((_, _) => entry == Entry.MachineHost
+                ? new TextTable()
+                : new AsyncMachine<string?>(NewAsyncMachine(platform), platform));
+            var hosted = Hosted[options.Replica.Raft.Id.Value] = await MachineNode<string?>.StartAsync(
+                HostOptionsOf(options) with { MachineGroups = 1 }, machines, platform);
+            return (hosted.First, hosted.Node);
+        }
+
+        if (entry == Entry.AsyncStateMachine)
+        {
+            var node = new RaftNode(options.Node, platform);
+            return (await node.StartGroupAsync(GroupId.First, options.Replica, NewAsyncMachine(platform)), node);
+        }
+
         if (entry == Entry.StateMachine)
         {
             var node = new RaftNode(options.Node, platform);
@@ -187,7 +232,9 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
 
         if (entry == Entry.ClassHost)
             options = options with { KeyValue = new KvOptions { Class = ReplicatedClass.ForServer(typeof(Notes)) } };
-        return (await StoreNode.StartAsync(new StoreNodeOptions(options, Directory, _ => { }), platform)).Server;
+        var store = await StoreNode.StartAsync(HostOptionsOf(options), platform);
+        Hosted[options.Replica.Raft.Id.Value] = store;
+        return store.Server;
     }
 }
 

@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Server;
@@ -20,7 +21,11 @@ public sealed class EntryTests
 
     public static TheoryData<Entry> All => [.. Enum.GetValues<Entry>()];
 
-    public static TheoryData<Entry> Stores => [Entry.Serve, Entry.Store, Entry.StoreOnNode, Entry.StoreWithEtcdApi];
+    public static TheoryData<Entry> Stores =>
+        [Entry.Serve, Entry.StoreHost, Entry.Store, Entry.StoreOnNode, Entry.StoreWithEtcdApi];
+
+    public static TheoryData<Entry> Hosts =>
+        [Entry.Serve, Entry.ClassHost, Entry.StoreHost, Entry.MachineHost, Entry.AsyncMachineHost];
 
     [Theory]
     [MemberData(nameof(All))]
@@ -169,6 +174,37 @@ public sealed class EntryTests
 
         Assert.Equal(["the replica has stopped: the disk is gone"], (await lab.StatusAsync(1)).Faults);
     });
+
+    [Theory]
+    [MemberData(nameof(Hosts))]
+    public void A_leader_that_stops_hands_over_and_the_others_repair_its_damaged_log(Entry entry) =>
+        Rig.Run(async rig =>
+        {
+            var lab = new EntryLab(rig, entry);
+            await lab.FoundAsync();
+            await lab.WriteAsync("the-first-value");
+            await lab.WriteAsync("later", times: 5);
+            var id = lab[1].Raft.Leader.Value;
+
+            await lab.StopAsync(id);
+
+            await rig.UntilAsync(() => lab.Replicas.Any(replica => replica.Raft.Role == Role.Leader), Rig.Moment);
+            await DamageAsync(lab.DiskOf(id), "the-first-value"u8.ToArray());
+            await lab.StartAsync(id, FirstStart.Refused);
+            await rig.SleepAsync(TimeSpan.FromSeconds(2));
+            Assert.Single(rig.Lines, line => line.Event == "Repaired");
+            Assert.Equal(ReadStatus.Ready, (await lab[id].ReadAsync()).Status);
+            Assert.Single(lab.Replicas.Select(replica => replica.Applied).Distinct());
+        });
+
+    private static async Task DamageAsync(IDisk disk, byte[] text)
+    {
+        using var log = await disk.OpenAsync(SegmentHeader.FileName(1));
+        var bytes = new byte[log.Length];
+        await log.ReadAsync(0, bytes);
+        log.Write(bytes.AsSpan().IndexOf(text), new byte[1]);
+        await log.FlushAsync();
+    }
 
     private static async Task<EntryLab> FoundAloneAsync(
         Rig rig, Entry entry, MemoryBudget budget, Func<KvServerOptions, KvServerOptions> configure)

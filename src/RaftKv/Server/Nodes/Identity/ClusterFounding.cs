@@ -7,9 +7,10 @@ namespace RaftKv.Server;
 /// <summary>Writes the first configuration of each group to a founder's disk.</summary>
 internal static class ClusterFounding
 {
-    /// <inheritdoc cref="RaftNode.FoundAsync"/>
+    /// <summary>Like <see cref="RaftNode.FoundAsync"/>, but with any number of groups.</summary>
     public static async Task WriteAsync(
-        string clusterId, NodeId self, Configuration founders, StorageOptions storage, IDisk disk, int shards)
+        string clusterId, NodeId self, Configuration founders, StorageOptions storage, IDisk disk, int shards,
+        int groups)
     {
         var start = FirstStart.Founds(founders);
         var names = await disk.ListAsync();
@@ -27,7 +28,7 @@ internal static class ClusterFounding
 
         async Task FoundGroupsAsync(NodeStorage node)
         {
-            for (var group = 0; group <= shards; group++)
+            for (var group = 0; group < groups; group++)
                 (await node.OpenGroupAsync(new GroupId(group), start)).Persister.Dispose();
         }
     }

@@ -13,7 +13,7 @@ using RaftKv.Storage;
 namespace RaftKv.Extensions;
 
 /// <summary>What a server does with its data directory before it serves.</summary>
-internal enum ClassStart
+internal enum ServerStart
 {
     /// <summary>Continues with its data, like <c>raftkv serve</c>.</summary>
     Serve,
@@ -34,15 +34,18 @@ internal enum ClassStart
     Auto,
 }
 
-/// <summary>The configuration of a class's server. Names and defaults are those of <c>raftkv serve</c>.</summary>
-internal sealed class ClassHostOptions
+/// <summary>The configuration of a server in a host. Names and defaults are those of <c>raftkv serve</c>.</summary>
+internal sealed class ServerHostOptions
 {
     /// <summary>One segment of the log has 16 MiB.</summary>
     private const int LeastHistoryMegabytes = 32;
 
-    public ClassStart Start { get; set; }
+    /// <summary>The parts of the log's limit for uncommitted entries, and for those that outlast a snapshot.</summary>
+    private const int UncommittedPart = 4, TrailingPart = 8;
 
-    /// <summary>Whether <see cref="ClassStart.Auto"/> founds a cluster only when all members have answered.</summary>
+    public ServerStart Start { get; set; }
+
+    /// <summary>Whether <see cref="ServerStart.Auto"/> founds a cluster only when all members have answered.</summary>
     public bool WaitForAllMembers { get; set; }
 
     public int Id { get; set; }
@@ -74,6 +77,9 @@ internal sealed class ClassHostOptions
 
     public int SnapshotEveryEntries { get; set; } = 10_000;
 
+    /// <summary>The most MiB of memory for the log of each group; 0: all logs share a part of the heap.</summary>
+    public int MaxLogMegabytes { get; set; }
+
     /// <summary>The most MiB of old segments and snapshots in the folder of the history; 0: none are kept.</summary>
     public int KeepHistoryMegabytes { get; set; }
 
@@ -82,12 +88,12 @@ internal sealed class ClassHostOptions
 
     /// <summary>Reads the options from a section.</summary>
     /// <exception cref="InvalidOperationException">An option is unknown, or has another type.</exception>
-    public static ClassHostOptions Read(IConfiguration section)
+    public static ServerHostOptions Read(IConfiguration section)
     {
-        if (section[nameof(Start)] is { Length: > 0 } start && EnumSetting.Parse(typeof(ClassStart), start) is null)
+        if (section[nameof(Start)] is { Length: > 0 } start && EnumSetting.Parse(typeof(ServerStart), start) is null)
             throw new InvalidOperationException(
-                $"Start must be one of {string.Join(", ", Enum.GetNames<ClassStart>())}, but is '{start}'.");
-        var options = new ClassHostOptions();
+                $"Start must be one of {string.Join(", ", Enum.GetNames<ServerStart>())}, but is '{start}'.");
+        var options = new ServerHostOptions();
         section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
         options.RestoreDefaults(section);
         // The binder cannot tell a missing section from an empty one, which admits no client.
@@ -105,13 +111,14 @@ internal sealed class ClassHostOptions
         member => new Member(IdOf(member.Key), member.Value, MemberRole.Voter)));
 
     /// <summary>Checks the options, and converts them to those of the library.</summary>
+    /// <param name="hosted">The class; <see langword="null"/> for the store or a state machine.</param>
     /// <exception cref="ArgumentException">An option is missing or out of range; the message names it.</exception>
     /// <exception cref="FormatException">An address is not of the form host:port.</exception>
-    public KvServerOptions ToServerOptions(IHostedClass hosted)
+    public KvServerOptions ToServerOptions(IHostedClass? hosted)
     {
         if (Members.FirstOrDefault(member => string.IsNullOrWhiteSpace(member.Value)).Key is { } id)
             throw new ArgumentException($"Member {id} has no address. Give it one as host:port, or leave it out.");
-        if (WaitForAllMembers && Start == ClassStart.Init)
+        if (WaitForAllMembers && Start == ServerStart.Init)
             throw new ArgumentException("Start=Init asks no other member, so WaitForAllMembers needs Start=Auto.");
         foreach (var member in Founders().Members)
             HostPort.ParseRemote(member.Address);
@@ -119,10 +126,14 @@ internal sealed class ClassHostOptions
             throw new ArgumentException($"Id {Id} is not among Members ({string.Join(", ", Members.Keys)}).");
         if (DataDirectory.Length == 0)
             throw new ArgumentException("DataDirectory is not set.");
+        if (MaxLogMegabytes < 0)
+            throw new ArgumentException($"MaxLogMegabytes is {MaxLogMegabytes}; it must not be negative.");
+        if (hosted is null && SettingOfClasses() is { } setting)
+            throw new ArgumentException($"{setting} applies only to a replicated class. Leave it out.");
         if (KeepHistoryMegabytes is not (0 or >= LeastHistoryMegabytes))
             throw new ArgumentException(
                 $"KeepHistoryMegabytes is {KeepHistoryMegabytes}; it must be 0, or at least {LeastHistoryMegabytes}.");
-        if (KeepShadow && hosted.Newest.Number == 0)
+        if (KeepShadow && hosted is { Newest.Number: 0 })
             throw new ArgumentException($"KeepShadow needs a version. Give {hosted.Name} [ClassVersion(1)].");
         var permissions = Permissions is null ? null : PermissionSettings.Read(Permissions);
         if (permissions is not null && string.IsNullOrEmpty(ClientCaFile))
@@ -131,8 +142,9 @@ internal sealed class ClassHostOptions
         Tls()?.Validate();
         if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListenAddress ?? address).IsLoopback)
             throw new ArgumentException(
-                $"Other machines can reach {ListenAddress ?? address}, and without TLS everybody there could call "
-                + "every method. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
+                $"Other machines can reach {ListenAddress ?? address}, and without TLS everybody there could read "
+                + "and change everything. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted "
+                + "network.");
         var server = new KvServerOptions
         {
             ClusterId = ClusterId,
@@ -147,21 +159,39 @@ internal sealed class ClassHostOptions
                     HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatIntervalMs),
                 },
                 SnapshotEveryEntries = SnapshotEveryEntries,
-                FirstStart = Start == ClassStart.Join ? FirstStart.Joins : FirstStart.Refused,
+                FirstStart = Start == ServerStart.Join ? FirstStart.Joins : FirstStart.Refused,
             },
             Storage = new StorageOptions { History = History() },
             KeyValue = new KvOptions { Class = hosted },
             Permissions = permissions,
         };
+        if (MaxLogMegabytes > 0)
+            server = server with { Replica = WithLogLimit(server.Replica, (long)MaxLogMegabytes << 20) };
         server.Validate();
         return server;
     }
 
+    private static ReplicaOptions WithLogLimit(ReplicaOptions replica, long bytes) => replica with
+    {
+        MaxLogBytes = bytes,
+        TrailingBytes = Math.Min(replica.TrailingBytes, bytes / TrailingPart),
+        Raft = replica.Raft with
+        {
+            MaxUncommittedBytes = Math.Min(replica.Raft.MaxUncommittedBytes, bytes / UncommittedPart),
+        },
+    };
+
+    private string? SettingOfClasses() =>
+        KeepShadow ? nameof(KeepShadow)
+        : KeepHistoryMegabytes != 0 ? nameof(KeepHistoryMegabytes)
+        : Start == ServerStart.AcceptReplay ? "Start=AcceptReplay"
+        : null;
+
     /// <summary>A null means that an option is not set, as for a node. The binder assigns it, or else a zero.</summary>
     private void RestoreDefaults(IConfiguration section)
     {
-        var defaults = new ClassHostOptions();
-        foreach (var option in typeof(ClassHostOptions).GetProperties())
+        var defaults = new ServerHostOptions();
+        foreach (var option in typeof(ServerHostOptions).GetProperties())
         {
             if (option.CanWrite && section[option.Name] is null)
                 option.SetValue(this, option.GetValue(defaults));

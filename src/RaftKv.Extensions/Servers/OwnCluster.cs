@@ -24,19 +24,19 @@ internal sealed partial class OwnCluster(string directory)
     public string? Conflict => _conflict;
 
     /// <summary>Takes the identity from the running server. Call it on the server's loop.</summary>
-    public void Update(StoreNode node) =>
-        _life = new ClusterLife(node.Server.Node.Founding, node.Server.Node.Incarnation);
+    public void Update(IMemberNode node) =>
+        _life = new ClusterLife(node.Node.Founding, node.Node.Incarnation);
 
     /// <summary>Follows a running server until it stops. Call it on the server's loop.</summary>
-    public void Follow(StoreNode node, IEnumerable<string> members, NodePlatform platform, ILogger log)
+    public void Follow(IMemberNode node, IEnumerable<string> members, NodePlatform platform, ILogger log)
     {
         string[] others = [.. members.Where(address => address != node.Options.Address)];
         Update(node);
-        node.Server.Replica.Background.Run(stopping => UpdateAsync(node, platform.Time, stopping));
-        node.Server.Replica.Background.Run(stopping => SurveyAsync(node, others, platform, log, stopping));
+        node.First.Background.Run(stopping => UpdateAsync(node, platform.Time, stopping));
+        node.First.Background.Run(stopping => SurveyAsync(node, others, platform, log, stopping));
     }
 
-    /// <summary>Other services may call the class before its server has read its data.</summary>
+    /// <summary>Other services may use the Clerk before its server has read its data.</summary>
     private static ClusterLife ReadStored(string directory)
     {
         try
@@ -55,7 +55,7 @@ internal sealed partial class OwnCluster(string directory)
     [LoggerMessage(14, LogLevel.Warning, "{Conflict}", EventName = "OtherCluster")]
     private static partial void LogConflict(ILogger logger, string conflict);
 
-    private async Task UpdateAsync(StoreNode node, TimeProvider time, CancellationToken stopping)
+    private async Task UpdateAsync(IMemberNode node, TimeProvider time, CancellationToken stopping)
     {
         while (_life.Incarnation == 0)
         {
@@ -65,7 +65,7 @@ internal sealed partial class OwnCluster(string directory)
     }
 
     private async Task SurveyAsync(
-        StoreNode node, string[] others, NodePlatform platform, ILogger log, CancellationToken stopping)
+        IMemberNode node, string[] others, NodePlatform platform, ILogger log, CancellationToken stopping)
     {
         await using var calls = new MemberCalls(platform, node.Options);
         while (others.Length > 0)

@@ -8,10 +8,10 @@ using RaftKv.Storage;
 namespace RaftKv.Extensions;
 
 /// <summary>Makes a new cluster from the data of one server, for <c>Start=RecoverWithDataLoss</c>.</summary>
-internal sealed partial class ClassRecovery(KvServerOptions server, NodePlatform platform, ILogger log)
+internal sealed partial class ServerRecovery(KvServerOptions server, NodePlatform platform, ILogger log)
 {
     /// <exception cref="IOException">The disk fails, or the data cannot be recovered.</exception>
-    public async Task RunAsync()
+    public async Task RecoverStoreAsync()
     {
         ulong founding;
         try
@@ -24,8 +24,31 @@ internal sealed partial class ClassRecovery(KvServerOptions server, NodePlatform
             founding = await SalvageAsync(salvage, damage);
         }
 
-        // At the next start, the host's client takes its cluster from this file until the server runs.
-        await new IncarnationFile(founding, Incarnation: 0, LogIndex.Zero).WriteAsync(platform.Disk);
+        await RecordAsync(founding);
+    }
+
+    /// <exception cref="IOException">The disk fails, or the data cannot be recovered.</exception>
+    public async Task RecoverGroupsAsync<TResult>(GroupMachines<TResult> machines)
+    {
+        var self = new Member(server.Replica.Raft.Id, server.Address, MemberRole.Voter);
+        using var recovery = await ClusterRecovery.OpenAsync(
+            server.ClusterId, self, server.Storage, platform.Disk, platform.Entropy);
+        foreach (var group in recovery.Groups.Order())
+        {
+            try
+            {
+                await recovery.AddAsync(group, machines.Create(group, platform));
+            }
+            finally
+            {
+                await machines.ReleaseAsync();
+            }
+        }
+
+        RequireReadable(recovery.Unreadable);
+        await recovery.CompleteAsync();
+        await RecordAsync(recovery.Founding);
+        LogRecovered(log, self.Id, recovery.HighestId);
     }
 
     private static void RequireReadable(IEnumerable<UnreadableEntry> unreadable)
@@ -43,6 +66,10 @@ internal sealed partial class ClassRecovery(KvServerOptions server, NodePlatform
         15, LogLevel.Warning,
         "{Damage}. The server keeps the entries up to {Last}. {Loss} The damaged files are now {Prefix}*")]
     private static partial void LogSalvaged(ILogger logger, string damage, LogIndex last, string loss, string prefix);
+
+    /// <summary>At the next start, the host's client takes its cluster from this file until the server runs.</summary>
+    private async Task RecordAsync(ulong founding) =>
+        await new IncarnationFile(founding, Incarnation: 0, LogIndex.Zero).WriteAsync(platform.Disk);
 
     private async Task<ulong> RecoverAsync()
     {

@@ -1,0 +1,140 @@
+using System.Text;
+using System.Text.Json;
+using Microsoft.Data.Sqlite;
+using RaftKv.Consensus;
+using RaftKv.Server;
+
+namespace Samples;
+
+/// <summary>
+/// Accounts and their payments in a SQLite database. The calls run one at a time on the thread pool, so they share one
+/// connection, and may block.
+/// </summary>
+internal sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposable
+{
+    private const string Schema = """
+        create table if not exists accounts (name text primary key, balance integer, payments integer);
+        create table if not exists payments (id text primary key, balance integer, payments integer, memo text);
+        """;
+
+    private readonly SqliteConnection _database =
+        new(new SqliteConnectionStringBuilder { DataSource = path, Pooling = false }.ToString());
+
+    private FileStream? _snapshot;
+
+    public long StateBytes
+    {
+        get
+        {
+            using var size = Prepare("select page_count * page_size from pragma_page_count, pragma_page_size");
+            return (long)size.ExecuteScalar()!;
+        }
+    }
+
+    public string? WhyUnreadable(ReadOnlyMemory<byte> command)
+    {
+        try
+        {
+            return Payment.FromBytes(command) is { } payment ? payment.Problem() : "the payment is null";
+        }
+        catch (JsonException problem)
+        {
+            return problem.Message;
+        }
+    }
+
+    public ValueTask ClearAsync(CancellationToken cancellationToken)
+    {
+        Delete();
+        Open();
+        return ValueTask.CompletedTask;
+    }
+
+    public ValueTask<Account> ApplyAsync(
+        LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    {
+        ResumeCheckpoints();
+
+        var (id, name, amount, memo) = Payment.FromBytes(command)!;
+        if (Find("select balance, payments from payments where id = ?1", id) is { } earlier)
+            return new(earlier);
+
+        var before = AccountOf(name);
+        var after = new Account(before.Balance + amount, before.Payments + 1);
+        Execute("begin");
+        Execute("replace into accounts values (?1, ?2, ?3)", name, after.Balance, after.Payments);
+        Execute("insert into payments values (?1, ?2, ?3, ?4)", id, after.Balance, after.Payments, memo ?? "");
+        Execute("commit");
+        return new(after);
+    }
+
+    public ValueTask<Account> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        new(AccountOf(Encoding.UTF8.GetString(query.Span)));
+
+    public ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
+    {
+        Execute("pragma wal_checkpoint(truncate)");
+        Execute("pragma wal_autocheckpoint = 0");
+        _snapshot = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        return new(_snapshot);
+    }
+
+    public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
+    {
+        Delete();
+        await using (var file = File.Create(path))
+            await snapshot.CopyToAsync(file, cancellationToken);
+        Open();
+    }
+
+    public void Dispose() => _database.Dispose();
+
+    /// <summary>Lets SQLite write to the main file again, once the server has disposed the snapshot's stream.</summary>
+    private void ResumeCheckpoints()
+    {
+        if (_snapshot is not { CanRead: false })
+            return;
+        _snapshot = null;
+        Execute("pragma wal_autocheckpoint = 1000");
+    }
+
+    private void Open()
+    {
+        _database.Open();
+        // Each start rebuilds the database from Raft's files, so SQLite need not flush.
+        Execute("pragma synchronous = off");
+        Execute("pragma journal_mode = wal");
+        Execute(Schema);
+    }
+
+    private void Delete()
+    {
+        _database.Close();
+        foreach (var suffix in (string[])["", "-wal", "-shm", "-journal"])
+            File.Delete(path + suffix);
+    }
+
+    private Account AccountOf(string name) =>
+        Find("select balance, payments from accounts where name = ?1", name) ?? new Account(0, 0);
+
+    private Account? Find(string sql, string key)
+    {
+        using var command = Prepare(sql, key);
+        using var row = command.ExecuteReader();
+        return row.Read() ? new Account(row.GetInt64(0), row.GetInt64(1)) : null;
+    }
+
+    private void Execute(string sql, params object[] values)
+    {
+        using var command = Prepare(sql, values);
+        command.ExecuteNonQuery();
+    }
+
+    private SqliteCommand Prepare(string sql, params object[] values)
+    {
+        var command = new SqliteCommand(sql, _database);
+        foreach (var (position, value) in values.Index())
+            command.Parameters.AddWithValue($"?{position + 1}", value);
+        return command;
+    }
+}

@@ -1,0 +1,31 @@
+using System.Text;
+using RaftKv.Consensus;
+using RaftKv.Extensions;
+using Samples;
+
+var builder = WebApplication.CreateBuilder(args);
+var raft = builder.Configuration.GetSection("Raft");
+builder.Services.AddAsyncStateMachine(raft, (services, group) => new Ledger($"{raft["DataDirectory"]}.db"));
+builder.Services.AddHostedService<LeaderWork>();
+var app = builder.Build();
+app.MapHealthChecks("/health");
+
+app.MapPost("/payments", async (Payment payment, HostedGroups<Account> ledger, CancellationToken aborted) =>
+{
+    if (payment.Problem() is { } problem)
+        return Results.Text(problem, statusCode: 400);
+    var outcome = await ledger.ProposeAsync(GroupId.First, payment.ToBytes(), aborted);
+    return outcome.Status == ProposalStatus.Applied
+        ? Results.Ok(outcome.Result)
+        : Results.Text($"{outcome.Status}; the leader is {outcome.Leader}", statusCode: 503);
+});
+
+app.MapGet("/accounts/{name}", async (string name, HostedGroups<Account> ledger, CancellationToken aborted) =>
+{
+    var (outcome, account) = await ledger.QueryAsync(GroupId.First, Encoding.UTF8.GetBytes(name), aborted);
+    return outcome.Status == ReadStatus.Ready
+        ? Results.Ok(account)
+        : Results.Text($"{outcome.Status}", statusCode: 503);
+});
+
+app.Run();

@@ -1,0 +1,33 @@
+using System.Net;
+using Microsoft.Extensions.DependencyInjection;
+using RaftKv.Maintenance;
+
+namespace RaftKv.Etcd;
+
+/// <summary>Adds etcd's API to the store that runs in a program's host.</summary>
+public static class EtcdApiServices
+{
+    /// <summary>
+    /// Lets the server of <c>AddRaftKvServer</c> serve etcd's API on a port of its own. Unless the options have their
+    /// own <see cref="EtcdOptions.Tls"/>, that port uses the node's certificates.
+    /// </summary>
+    /// <exception cref="ArgumentException">
+    /// An option is out of range, or other machines could reach the port without TLS or <c>AllowPlaintext</c>.
+    /// </exception>
+    /// <exception cref="InvalidOperationException">The program has no such server, or it has the API.</exception>
+    public static IServiceCollection AddEtcdApi(this IServiceCollection services, EtcdOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        options.Validate();
+        var registered = services.FirstOrDefault(service => service.ServiceType == typeof(HostedStore));
+        if (registered?.ImplementationInstance is not HostedStore { CreateApi: null } store)
+            throw new InvalidOperationException("Call AddEtcdApi once, after AddRaftKvServer.");
+        var isPlaintext = options.Tls is null && !store.UsesTls;
+        if (isPlaintext && !store.AllowsPlaintext && !IPAddress.IsLoopback(options.EndPoint.Address))
+            throw new ArgumentException(
+                $"Other machines can reach {options.EndPoint}, and without TLS everybody there could read and change "
+                + "everything. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
+        store.CreateApi = () => new HostedEtcdApi(options, store);
+        return services;
+    }
+}

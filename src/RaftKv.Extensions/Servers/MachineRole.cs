@@ -1,0 +1,63 @@
+using System.Diagnostics.Metrics;
+using RaftKv.Consensus;
+using RaftKv.Hosting.Nodes;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Server;
+
+namespace RaftKv.Extensions;
+
+/// <summary>The groups of a user's state machine in a host.</summary>
+internal sealed class MachineRole<TResult>(
+    ServerHostOptions options, KvServerOptions server, IServiceProvider services, string section,
+    HostedGroups<TResult> groups, GroupMachines<TResult> machines)
+    : ServerRole(options, server, services)
+{
+    private MachineNode<TResult>? _node;
+    private Meter? _meter;
+
+    public override string Name => $"the state machine {section}";
+
+    public override Task RecoverAsync(ServerRecovery recovery, NodePlatform platform) =>
+        recovery.RecoverGroupsAsync(machines);
+
+    public override StoreNodeOptions Complete(StoreNodeOptions node, NodePlatform platform) =>
+        node with { MachineGroups = groups.Count };
+
+    public override async Task<IMemberNode> StartAsync(HostedNode host, StoreNodeOptions node, NodePlatform platform)
+    {
+        _node = await host.StartAsync(() => MachineNode<TResult>.StartAsync(node, machines, platform));
+        Measure(_node.Node, [.. _node.Replicas]);
+        groups.Attach(host.Machine, _node.Replicas);
+        return _node;
+    }
+
+    public override Task ReleaseAsync(NodePlatform platform)
+    {
+        // After a fault in one group, the others still run.
+        _node?.Node.Dispose();
+        return machines.ReleaseAsync();
+    }
+
+    public override void Dispose()
+    {
+        groups.End();
+        _meter?.Dispose();
+    }
+
+    private void Measure(RaftNode node, Replica<TResult>[] replicas)
+    {
+        // One program may host several state machines, and exporters ignore the scope.
+        _meter = new Meter(new MeterOptions(KvServerMeter.Name) { Scope = Meters, Tags = [new("machine", section)] });
+        var metrics = new NodeMeter<TResult>(_meter, node, replicas[0], replicas);
+        metrics.Gauge(
+            "raftkv_groups_led", "Groups that this node leads.",
+            () => replicas.Count(replica => replica.Raft.Role == Role.Leader));
+        metrics.Gauge(
+            "raftkv_groups_without_leader", "Groups in which this node knows no leader.",
+            () => replicas.Count(replica => !replica.Raft.ReportsLeader));
+        metrics.Gauge(
+            "raftkv_unapplied_entries", "Committed entries that wait for the state machines of this node.",
+            () => replicas.Sum(replica => Math.Max(0, replica.Raft.CommitIndex - replica.Applied)));
+    }
+}

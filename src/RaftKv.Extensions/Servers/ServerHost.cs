@@ -1,0 +1,233 @@
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.Hosting.Nodes;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Extensions;
+
+/// <summary>
+/// Runs a server in a .NET host, whatever its <see cref="ServerRole"/> is. It starts and stops like any node.
+/// </summary>
+internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifetime lifetime)
+    : IHostedLifecycleService, IHealthCheck, IDisposable
+{
+    /// <summary>A stop takes up to two election time-outs, unless a command holds up the loop.</summary>
+    private const int TimeoutsToStop = 10;
+
+    private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private HostedNode? _host;
+    private HealthProbe? _health;
+    private IMemberNode? _node;
+    private bool _waitsForCluster;
+
+    public ServerRole Role { get; } = role;
+
+    private ServerHostOptions Options => Role.Options;
+
+    private KvServerOptions Server => Role.Server;
+
+    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public async Task StartAsync(CancellationToken cancellationToken)
+    {
+        _host = new HostedNode(Server, Options.DataDirectory, Options.Tls(), Role.Logging, Fail);
+        _host.Certificates?.WarnIfUnfit(hasPeers: Options.Members.Count > 1);
+        try
+        {
+            await OnLoopAsync(Options.Start == ServerStart.RecoverWithDataLoss ? RecoverAsync : ServeAsync)
+                .WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (MissingStorageException missing) when (Options.Start != ServerStart.Auto)
+        {
+            throw new IOException(
+                $"{Options.DataDirectory}: {missing.Message} To create a new cluster, set Start to Init, but never for "
+                + "a cluster that has run. To join a cluster, set it to Join. With Auto, the server asks the others.",
+                missing);
+        }
+    }
+
+    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    /// <summary>
+    /// Stops the server after all other services. They may have used up the host's time, but a leader must still hand
+    /// over, so this has its own deadline.
+    /// </summary>
+    public async Task StoppedAsync(CancellationToken cancellationToken)
+    {
+        await Role.CloseAsync(hasFailed: _fault.Task.IsCompleted).ConfigureAwait(false);
+        if (Interlocked.Exchange(ref _node, null) is not { } node)
+            return;
+        var timeout = Server.Replica.Raft.ElectionTimeout * TimeoutsToStop;
+        if (!_fault.Task.IsCompleted)
+            await OnLoopAsync(_ => node.StopAsync()).WaitAsync(timeout, CancellationToken.None).ConfigureAwait(false);
+        await ReleaseAsync(timeout, cancellationToken).ConfigureAwait(false);
+    }
+
+    public Task<HealthCheckResult> CheckHealthAsync(
+        HealthCheckContext context, CancellationToken cancellationToken = default) => CheckAsync(context, query: "");
+
+    /// <summary>Runs the checks that <c>/readyz</c> of a node runs for this query.</summary>
+    public async Task<HealthCheckResult> CheckAsync(HealthCheckContext context, string query)
+    {
+        if (_waitsForCluster && !_fault.Task.IsCompleted)
+            return context.Failure($"the server of {Role.Name} waits for the other members; see its log");
+        if (_health is null || _fault.Task.IsCompleted)
+            return context.Failure($"the server of {Role.Name} does not run");
+        var report = await _health.ReadyPageAsync(query).ConfigureAwait(false);
+        var failures = report.Results.Where(result => result.Problem is not null).Select(result => result.Failure);
+        var conflict = Role.Cluster.Conflict;
+        if (!report.IsHealthy)
+            return context.Failure(string.Join("; ", failures.Append(conflict).OfType<string>()));
+        return conflict is null ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(conflict);
+    }
+
+    public void Dispose()
+    {
+        Interlocked.Exchange(ref _host, null)?.Dispose();
+        Role.Dispose();
+    }
+
+    [LoggerMessage(1, LogLevel.Information, "{Node} of cluster {Cluster} serves {Class} at {Address}")]
+    private static partial void LogServing(ILogger logger, NodeId node, string cluster, string @class, string address);
+
+    [LoggerMessage(4, LogLevel.Critical, "the server of {Class} has stopped because of a fault")]
+    private static partial void LogFault(ILogger logger, string @class, Exception fault);
+
+    [LoggerMessage(
+        10, LogLevel.Warning,
+        "this server is no member of the running cluster. To add it, run `raftkv client member add {Id} {Address}`"
+        + "{Groups}")]
+    private static partial void LogNoMember(ILogger logger, int id, string address, string groups);
+
+    [LoggerMessage(
+        LogLevel.Warning, "{Name} is not disposed, because one of its calls ignores its token and has not ended",
+        EventName = "NotDisposed")]
+    private static partial void LogNotDisposed(ILogger logger, string name);
+
+    private async Task ServeAsync(NodePlatform platform)
+    {
+        var members = Options.Founders().Members;
+        var plan = Options.Start == ServerStart.Auto
+            ? MemberPlan.OfClass(Server.Replica.Raft.Id, members) with { WaitsForAll = Options.WaitForAllMembers }
+            : null;
+        var node = Role.Complete(
+            new StoreNodeOptions(Server, Options.DataDirectory, Fail)
+            {
+                Members = members,
+                Plan = plan,
+                IsHosted = true,
+            },
+            platform);
+        if (Options.Start == ServerStart.Init)
+            await FoundAsync(node, platform.Disk);
+        if (plan is null)
+        {
+            await StartNodeAsync(node, platform);
+            await Role.OpenAsync(_host!, platform);
+            return;
+        }
+
+        _waitsForCluster = true;
+        var hasData = NewStorage.HasData(await platform.Disk.ListAsync());
+        var starting = StartNodeAsync(node, platform);
+        // The others may start only when this program has started, so it must not wait for their answers.
+        if (hasData)
+            await starting;
+        WaitForCluster(starting, platform);
+    }
+
+    private async Task<IMemberNode> StartNodeAsync(StoreNodeOptions options, NodePlatform platform)
+    {
+        var node = await Role.StartAsync(_host!, options, platform);
+        _node = node;
+        Role.Cluster.Follow(node, Options.Members.Values, platform, Role.Log);
+        _health = new HealthProbe(platform.Loop, TimeProvider.System) { Health = node.Node.Health };
+        LogServing(Role.Log, node.Options.Replica.Raft.Id, Server.ClusterId, Role.Name, Server.Address);
+        return node;
+    }
+
+    /// <summary>Keeps the server unhealthy until the cluster would notice the loss of its data.</summary>
+    private async void WaitForCluster(Task<IMemberNode> starting, NodePlatform platform)
+    {
+        try
+        {
+            var node = await starting;
+            var groups = node.Node.GroupCount > 1 && node is not StoreNode ? ", and again with each --group" : "";
+            if (node.First.Raft is { IsBlank: true, Id: var id })
+                LogNoMember(Role.Log, id.Value, Server.Address, groups);
+            if (await node.Publisher!.WaitUntilKnownAsync())
+                await Role.OpenAsync(_host!, platform);
+            Role.Cluster.Update(node);
+            _waitsForCluster = false;
+        }
+        catch (Exception fault)
+        {
+            Fail(fault);
+        }
+    }
+
+    /// <summary>Refuses existing data. If the option stayed, a server that lost its disk would vote twice.</summary>
+    private async Task FoundAsync(StoreNodeOptions node, IDisk disk)
+    {
+        if (NewStorage.HasData(await disk.ListAsync()))
+            throw new IOException($"{Options.DataDirectory} has the data of a server already. Leave out Start=Init.");
+        await node.FoundAsync(Server.Replica.Raft.Id, Options.Founders(), disk);
+    }
+
+    private async Task RecoverAsync(NodePlatform platform)
+    {
+        await Role.RecoverAsync(new ServerRecovery(Server, platform, Role.Log), platform);
+        lifetime.ApplicationStarted.Register(lifetime.StopApplication);
+    }
+
+    /// <summary>Waits for a call of the user's code while the host has time left, and at least for a timeout.</summary>
+    private async Task ReleaseAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (_host is not { Machine: { Platform.Loop.IsStopped: false } machine })
+            return;
+        var releasing = machine.RunAsync(async platform =>
+        {
+            await Role.ReleaseAsync(platform);
+            return true;
+        });
+        const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing;
+        await ((Task)releasing).WaitAsync(timeout, CancellationToken.None).ConfigureAwait(Quietly);
+        await ((Task)releasing).WaitAsync(cancellationToken).ConfigureAwait(Quietly);
+        if (releasing.IsCompleted)
+            await releasing.ConfigureAwait(false);
+        else
+            LogNotDisposed(Role.Log, Role.Name);
+    }
+
+    /// <summary>Runs an action on the loop. A fault may stop the loop, and then the action never ends.</summary>
+    private async Task OnLoopAsync(Func<NodePlatform, Task> action)
+    {
+        var running = _host!.Machine.RunAsync(async platform =>
+        {
+            await action(platform);
+            return true;
+        });
+        if (await Task.WhenAny(running, _fault.Task).ConfigureAwait(false) != running)
+            throw new InvalidOperationException($"The server of {Role.Name} has stopped.", await _fault.Task);
+        await running;
+    }
+
+    /// <summary>Ends the program with an error, so that a service manager starts it again.</summary>
+    private void Fail(Exception fault)
+    {
+        if (!_fault.TrySetResult(fault))
+            return;
+        LogFault(Role.Log, Role.Name, fault);
+        Environment.ExitCode = 1;
+        _ = Task.Run(lifetime.StopApplication);
+    }
+}

@@ -1,0 +1,54 @@
+using System.Diagnostics.Metrics;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+using RaftKv.Hosting.Nodes;
+using RaftKv.Maintenance;
+using RaftKv.Platform;
+using RaftKv.Server;
+
+namespace RaftKv.Extensions;
+
+/// <summary>
+/// What a <see cref="ServerHost"/> serves: the store, a class or a state machine. The host calls the methods in their
+/// order here, and those with a platform on the node's loop.
+/// </summary>
+internal abstract class ServerRole(ServerHostOptions options, KvServerOptions server, IServiceProvider services)
+    : IDisposable
+{
+    /// <summary>Names the content in messages.</summary>
+    public abstract string Name { get; }
+
+    public ServerHostOptions Options { get; } = options;
+
+    public KvServerOptions Server { get; } = server;
+
+    public OwnCluster Cluster { get; } = new(options.DataDirectory);
+
+    public ILoggerFactory Logging { get; } = services.GetRequiredService<ILoggerFactory>();
+
+    public ILogger Log => field ??= Logging.CreateLogger("RaftKv.Node");
+
+    /// <summary>The host's listeners ignore a meter whose scope is not this factory.</summary>
+    protected IMeterFactory? Meters { get; } = services.GetService<IMeterFactory>();
+
+    /// <summary>Makes a new cluster from this node's data, instead of a start.</summary>
+    public abstract Task RecoverAsync(ServerRecovery recovery, NodePlatform platform);
+
+    /// <summary>Adds the role's own settings to those that all nodes have.</summary>
+    public abstract StoreNodeOptions Complete(StoreNodeOptions node, NodePlatform platform);
+
+    /// <summary>Starts the node and its metrics.</summary>
+    public abstract Task<IMemberNode> StartAsync(HostedNode host, StoreNodeOptions node, NodePlatform platform);
+
+    /// <summary>Opens further ports. By then, the cluster would notice the loss of this node's data.</summary>
+    public virtual Task OpenAsync(HostedNode host, NodePlatform platform) => Task.CompletedTask;
+
+    /// <summary>Ends the role's clients, before the node stops.</summary>
+    public virtual Task CloseAsync(bool hasFailed) => Task.CompletedTask;
+
+    /// <summary>Disposes the user's objects, after the node has stopped or failed.</summary>
+    public virtual Task ReleaseAsync(NodePlatform platform) => Task.CompletedTask;
+
+    /// <summary>Frees the rest, after the loop has stopped.</summary>
+    public abstract void Dispose();
+}

@@ -1,0 +1,38 @@
+using RaftKv.Consensus;
+using RaftKv.Platform;
+using RaftKv.Server;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>Creates and owns the state machines of a hosted node. Use it on the node's loop only.</summary>
+internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateMachine<TResult>> create)
+{
+    private readonly Queue<IStateMachine<TResult>> _created = [];
+
+    /// <summary>Creates a machine in its initial state.</summary>
+    public IStateMachine<TResult> Create(GroupId group, NodePlatform platform)
+    {
+        var machine = create(group, platform);
+        _created.Enqueue(machine);
+        return machine;
+    }
+
+    /// <summary>Disposes all machines, each after its running call. Their replicas must have stopped.</summary>
+    public async Task ReleaseAsync()
+    {
+        // All begin at once, so that a call which hangs keeps no other machine open.
+        var releases = new List<Task>();
+        while (_created.TryDequeue(out var machine))
+            releases.Add(ReleaseAsync(machine));
+        foreach (var release in releases)
+            await release;
+    }
+
+    private static async Task ReleaseAsync(IStateMachine<TResult> machine)
+    {
+        if (machine is AsyncMachine<TResult> asynchronous)
+            await asynchronous.ReleaseAsync();
+        else
+            await UserObjects.DisposeAsync(machine);
+    }
+}

@@ -1,0 +1,134 @@
+using Microsoft.Extensions.Logging;
+using RaftKv.Consensus;
+using RaftKv.Platform;
+using RaftKv.Server;
+using RaftKv.Storage;
+
+namespace RaftKv.Maintenance;
+
+/// <summary>
+/// The groups of a user's state machine on a node, as a host starts and stops them. It shares its founding, joining
+/// and repair with <see cref="StoreNode"/>. Use it on the node's loop only.
+/// </summary>
+internal sealed class MachineNode<TResult> : IMemberNode
+{
+    private readonly List<Replica<TResult>> _replicas = [];
+
+    private MachineNode(KvServerOptions options, NodePlatform platform)
+    {
+        Options = options;
+        Node = new RaftNode(options.Node, platform);
+    }
+
+    public RaftNode Node { get; }
+
+    /// <summary>The replicas, by the numbers of their groups.</summary>
+    public IReadOnlyList<Replica<TResult>> Replicas => _replicas;
+
+    public IReplica First => _replicas[0];
+
+    public KvServerOptions Options { get; }
+
+    public MemberPublisher? Publisher { get; private set; }
+
+    /// <summary>Reads the data, repairs it if need be, and starts all groups.</summary>
+    /// <exception cref="IOException">
+    /// The disk fails, the options contradict the data, or the data is missing or damaged beyond repair.
+    /// </exception>
+    public static async Task<MachineNode<TResult>> StartAsync(
+        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform)
+    {
+        var log = platform.Logging.CreateLogger("RaftKv.Node");
+        var storage = NodeDirectory.LoggingCuts(options.Server.Storage, platform.Logging);
+        options = options with { Server = options.Server with { Storage = storage } };
+        if (options.Plan is not null)
+            (options, _) = await MemberStart.PrepareAsync(options, platform, log);
+        try
+        {
+            return await StartOnceAsync(options, machines, platform, log);
+        }
+        catch (CorruptStorageException damage)
+        {
+            if (options.MachineGroups > 1)
+                throw new DamagedMember(options, platform, damage).RefusalOfSeveralGroups();
+            await MemberRepair.RunAsync(options, platform, damage, log);
+            return await StartOnceAsync(options, machines, platform, log);
+        }
+    }
+
+    public async Task StopAsync()
+    {
+        Publisher?.Dispose();
+        var leaders = _replicas.FindAll(replica => replica.Raft.Role == Role.Leader);
+        foreach (var transfer in leaders.ConvertAll(leader => leader.TransferAsync()))
+            await transfer;
+
+        var timeout = Options.Replica.Raft.ElectionTimeout;
+        var since = Node.Time.GetTimestamp();
+        while (_replicas.Exists(replica => replica.HasWaiting) && Node.Time.GetElapsedTime(since) < timeout)
+            await Task.Delay(timeout / 20, Node.Time);
+
+        _replicas.ForEach(replica => replica.Dispose());
+        await Node.Files.RecordStopAsync(Node.Health.LongestWait);
+        Node.Dispose();
+    }
+
+    private static async Task<MachineNode<TResult>> StartOnceAsync(
+        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform, ILogger log)
+    {
+        var node = new MachineNode<TResult>(options.Server, platform);
+        try
+        {
+            await node.PrepareGroupsAsync(options);
+            await node.StartGroupsAsync(options, machines, log);
+            return node;
+        }
+        catch
+        {
+            node.Node.Dispose();
+            await machines.ReleaseAsync();
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Requires that the directory has exactly the wanted groups. A new member creates them all before any gets an
+    /// entry, so that also holds after a crash.
+    /// </summary>
+    private async Task PrepareGroupsAsync(StoreNodeOptions options)
+    {
+        var firstStart = Options.Replica.FirstStart;
+        var storage = await Node.OpenStorageAsync(firstStart);
+        GroupId[] stored = [.. storage.Unopened.Order()];
+        GroupId[] wanted = [.. Enumerable.Range(0, options.MachineGroups).Select(group => new GroupId(group))];
+        if (stored.Any(storage.HasEntries) && !stored.SequenceEqual(wanted))
+            throw new ForeignStorageException(
+                options.Directory,
+                $"its groups are {string.Join(", ", stored.Select(group => group.Value))}, but the program asks for "
+                + $"groups: {wanted.Length}. Their number cannot change, and a restore needs a backup of each.");
+
+        foreach (var group in wanted.Skip(1).Except(stored))
+        {
+            var blank = await storage.OpenGroupAsync(group, firstStart.IsAllowed ? FirstStart.Joins : firstStart);
+            blank.Persister.Dispose();
+            await storage.CloseGroupAsync(group, []);
+        }
+    }
+
+    /// <summary>Group 0 comes first, because its guards keep other clusters away from all groups.</summary>
+    private async Task StartGroupsAsync(StoreNodeOptions options, GroupMachines<TResult> machines, ILogger log)
+    {
+        for (var number = 0; number < options.MachineGroups; number++)
+        {
+            var group = new GroupId(number);
+            var replica = await Node.StartGroupAsync(group, Options.Replica, machines.Create(group, Node.Platform));
+            _replicas.Add(replica);
+            replica.Failed += options.Failed;
+            if (group == GroupId.First)
+                MemberStart.Guard(Node, replica, options, log);
+        }
+
+        if (options.Plan is { } plan)
+            Publisher = new MemberPublisher(Node, First, Options, plan, log);
+    }
+}

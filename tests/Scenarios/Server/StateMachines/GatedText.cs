@@ -1,0 +1,79 @@
+using System.Text;
+using RaftKv.Consensus;
+using RaftKv.Server;
+using Xunit;
+
+namespace RaftKv.Scenarios.Server.StateMachines;
+
+/// <summary>An asynchronous state machine that appends its commands to a text. A test decides when calls end.</summary>
+internal sealed class GatedText : IAsyncStateMachine<string>
+{
+    /// <summary>A command or a query that throws.</summary>
+    public const string Fatal = "fatal";
+
+    private TaskCompletionSource? _gate;
+
+    /// <summary>The state. It stays when the replica stops, like one on a disk.</summary>
+    public string Text { get; private set; } = "";
+
+    /// <summary>The names of the calls that have begun.</summary>
+    public List<string> Calls { get; } = [];
+
+    public bool IsRunning { get; private set; }
+
+    public CancellationToken LastToken { get; private set; }
+
+    /// <summary>Lets each call wait until <see cref="Release"/>, whatever its token says.</summary>
+    public void Hold() => _gate = new TaskCompletionSource();
+
+    public void Release()
+    {
+        (var gate, _gate) = (_gate, null);
+        gate!.SetResult();
+    }
+
+    public async ValueTask ClearAsync(CancellationToken cancellationToken)
+    {
+        await PassAsync("clear", cancellationToken);
+        Text = "";
+    }
+
+    public async ValueTask<string> ApplyAsync(
+        LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
+    {
+        await PassAsync("apply", cancellationToken);
+        return Text += Decode(command);
+    }
+
+    public async ValueTask<string> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    {
+        await PassAsync("query", cancellationToken);
+        return Text + Decode(query);
+    }
+
+    public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
+    {
+        await PassAsync("cut", cancellationToken);
+        return new MemoryStream(Encoding.UTF8.GetBytes(Text));
+    }
+
+    public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
+    {
+        await PassAsync("restore", cancellationToken);
+        using var reader = new StreamReader(snapshot);
+        Text = await reader.ReadToEndAsync(cancellationToken);
+    }
+
+    private static string Decode(ReadOnlyMemory<byte> bytes) =>
+        Encoding.UTF8.GetString(bytes.Span) is not Fatal and var text ? text : throw new FormatException(Fatal);
+
+    private async Task PassAsync(string call, CancellationToken cancellationToken)
+    {
+        Assert.False(IsRunning, $"{call} overlaps another call");
+        Calls.Add(call);
+        LastToken = cancellationToken;
+        IsRunning = true;
+        await (_gate?.Task ?? Task.CompletedTask);
+        IsRunning = false;
+    }
+}
