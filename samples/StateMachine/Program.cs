@@ -2,6 +2,7 @@ using Samples;
 
 return await Menu.RunAsync(args, new()
 {
+    [nameof(HostedCounter)] = HostedCounter.RunAsync,
     [nameof(LockServers)] = LockServers.RunAsync,
     [nameof(RealServer)] = RealServer.RunAsync,
     [nameof(ManyGroups)] = ManyGroups.RunAsync,

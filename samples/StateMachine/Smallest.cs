@@ -7,7 +7,7 @@ internal static class Smallest
 {
     public static async Task RunAsync(string[] args)
     {
-        var counter = new Counter(); // give it to RaftNode.StartGroupAsync on each server
+        var counter = new Counter(); // give it to AddStateMachine on each server
         Console.WriteLine(counter.Query(default));
     }
 
