@@ -92,6 +92,7 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
 
     public void Dispose()
     {
+        Role.DisposeClients();
         Interlocked.Exchange(ref _host, null)?.Dispose();
         Role.Dispose();
     }

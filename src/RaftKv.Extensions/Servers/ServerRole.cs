@@ -49,6 +49,11 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
     /// <summary>Disposes the user's objects, after the node has stopped or failed.</summary>
     public virtual Task ReleaseAsync(NodePlatform platform) => Task.CompletedTask;
 
+    /// <summary>Ends the role's clients at once, while the loop still runs.</summary>
+    public virtual void DisposeClients()
+    {
+    }
+
     /// <summary>Frees the rest, after the loop has stopped.</summary>
     public abstract void Dispose();
 }

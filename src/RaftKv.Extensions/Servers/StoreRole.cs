@@ -63,10 +63,11 @@ internal class StoreRole : ServerRole
             await _api.StopAsync().ConfigureAwait(false);
     }
 
-    public override void Dispose()
+    public override void DisposeClients()
     {
         Clerk.Dispose();
         _api?.Dispose();
-        _meter?.Dispose();
     }
+
+    public override void Dispose() => _meter?.Dispose();
 }

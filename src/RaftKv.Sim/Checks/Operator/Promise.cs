@@ -88,9 +88,9 @@ internal sealed record Promise(string Name, string Explanation)
         "a node in a user's program is as safe as `serve`",
         "It keeps acknowledged writes, applies the stored users and fits into its heap, without a host's help.");
 
-    public static readonly Promise OneCall = new(
-        "an asynchronous state machine gets one call at a time",
-        "Commands, queries, cuts, restores and the stop wait in one queue, each for the end of the call before it.");
+    public static readonly Promise OrderOfCalls = new(
+        "an asynchronous state machine gets its calls in order",
+        "Each start clears the state. Commands, queries, cuts, restores and the stop then wait in one queue.");
 
     public static readonly Promise Progress = new(
         "the operator's commands succeed", "When the faults have ended, each command ends, and the cluster works.");

@@ -138,6 +138,8 @@ internal sealed class TallyService
             replica.Failed += failure => _cluster.Hosts[host].FaultHandler!(failure);
             checks.Started(replica.Raft);
             server.Node.Serve(_service, (_, request) => AnswerAsync(replica, State, request));
+            if (slow is not null)
+                replica.Background.Run(stopping => KeepBusyAsync(replica, platform.Time, stopping));
         }
         catch (ObjectDisposedException)
         {
@@ -147,15 +149,32 @@ internal sealed class TallyService
         IStateMachine<int> State() => slow?.State ?? tally;
     }
 
+    /// <summary>The clients send too few commands for a follower to fall behind during one call.</summary>
+    private async Task KeepBusyAsync(Replica<int> replica, TimeProvider time, CancellationToken stopping)
+    {
+        while (_world.Now < _configuration.Faults.Duration)
+        {
+            await Task.Delay(_configuration.ElectionTimeout * 2 / 3, time, stopping);
+            if (replica.Raft.Role == Role.Leader)
+                replica.Background.Run(_ => AddAsync(++_lastNumber));
+        }
+
+        async Task AddAsync(long number)
+        {
+            var outcome = await replica.ProposeAsync(BitConverter.GetBytes(number));
+            if (outcome.Status is ProposalStatus.NotLeader or ProposalStatus.Busy or ProposalStatus.NotApplied)
+                _refused.Add(number);
+        }
+    }
+
     private SlowMachine<int> CreateSlow(int host, NodePlatform platform)
     {
         var choose = _world.Decisions.Stream(Lanes.Cluster.MachineDelays);
-        var left = _slow.GetValueOrDefault(host)?.State ?? new Tally(_committed);
-        return _slow[host] = new SlowMachine<int>(left, () => new Tally(_committed), platform, DrawDelay);
+        return _slow[host] = new(_slow.GetValueOrDefault(host), () => new Tally(_committed), platform, DrawDelay);
 
         // The checks of a cluster at rest allow for no long call.
         TimeSpan DrawDelay() => _world.Now < _configuration.Faults.Duration
-            ? SlowMachine<int>.DrawDelay(choose, callsPerLongOne: 12, longest: 10 * _configuration.ElectionTimeout)
+            ? SlowMachine<int>.DrawDelay(choose, callsPerLongOne: 30, longest: 10 * _configuration.ElectionTimeout)
             : TimeSpan.Zero;
     }
 

@@ -161,8 +161,7 @@ internal sealed class EmbeddedProgram
 
     private AsyncMachine<string?> CreateSlow(GroupId group, NodePlatform platform)
     {
-        var left = _slow.GetValueOrDefault(group)?.State ?? new TextTable();
-        _slow[group] = new SlowMachine<string?>(left, () => new TextTable(), platform, DrawDelay);
+        _slow[group] = new(_slow.GetValueOrDefault(group), () => new TextTable(), platform, DrawDelay);
         return new AsyncMachine<string?>(_slow[group], platform);
 
         TimeSpan DrawDelay() =>

@@ -10,21 +10,22 @@ namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Gives a state machine the asynchronous form, with a drawn delay before and after each call. Its state outlasts a
-/// restart, like one on a disk. It fails the seed if two calls overlap.
+/// restart, like one on a disk. It fails the seed if two calls overlap, or if the state gets a command twice.
 /// </summary>
-/// <param name="state">The state that the last run has left.</param>
+/// <param name="last">The machine of the last run; null: there was none.</param>
 /// <param name="createEmpty">Creates the initial state.</param>
 /// <param name="platform">The node's platform.</param>
 /// <param name="drawDelay">Draws a delay.</param>
 [SuppressMessage("ApiDesign", "RS0030", Justification = "Streams in memory, and one that stays on the loop.")]
 internal sealed class SlowMachine<TResult>(
-    IStateMachine<TResult> state, Func<IStateMachine<TResult>> createEmpty, NodePlatform platform,
+    SlowMachine<TResult>? last, Func<IStateMachine<TResult>> createEmpty, NodePlatform platform,
     Func<TimeSpan> drawDelay) : IAsyncStateMachine<TResult>, IDisposable
 {
+    private LogIndex _applied = last?._applied ?? LogIndex.Zero;
     private string? _runningCall;
     private bool _hasOpenCut;
 
-    public IStateMachine<TResult> State { get; private set; } = state;
+    public IStateMachine<TResult> State { get; private set; } = last?.State ?? createEmpty();
 
     public ulong StateHash => State.StateHash;
 
@@ -38,12 +39,12 @@ internal sealed class SlowMachine<TResult>(
 
     public string? WhyUnreadable(ReadOnlyMemory<byte> command) => State.WhyUnreadable(command);
 
-    public async ValueTask ClearAsync(CancellationToken cancellationToken) =>
-        await CallAsync("a clearing", async () => State = createEmpty(), cancellationToken);
+    public async ValueTask ClearAsync(CancellationToken cancellationToken) => await CallAsync(
+        "a clearing", async () => (State, _applied) = (createEmpty(), LogIndex.Zero), cancellationToken);
 
     public ValueTask<TResult> ApplyAsync(
         LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
-        CallAsync("an apply", async () => State.Apply(index, command), cancellationToken);
+        CallAsync("an apply", async () => Apply(index, command), cancellationToken);
 
     public ValueTask<TResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
         CallAsync("a query", async () => State.Query(query), cancellationToken);
@@ -68,6 +69,7 @@ internal sealed class SlowMachine<TResult>(
             var restore = State.BeginRestore();
             restore.Read(content.ToArray());
             restore.Complete();
+            _applied = LogIndex.Zero;
             return true;
         }
     }
@@ -76,6 +78,13 @@ internal sealed class SlowMachine<TResult>(
     {
         RequireNoOpenCut("the stop");
         RequireIdle("the stop");
+    }
+
+    private TResult Apply(LogIndex index, ReadOnlyMemory<byte> command)
+    {
+        Require(index > _applied, $"entry {index} is applied to a state that has entry {_applied}");
+        _applied = index;
+        return State.Apply(index, command);
     }
 
     private byte[] WriteState()
@@ -112,7 +121,7 @@ internal sealed class SlowMachine<TResult>(
     private void Require(bool holds, string otherwise)
     {
         if (!holds)
-            platform.Loop.Post(_ => throw Promise.OneCall.Broken(otherwise), null);
+            platform.Loop.Post(_ => throw Promise.OrderOfCalls.Broken(otherwise), null);
     }
 
     private sealed class CutStream(SlowMachine<TResult> machine, byte[] content) : MemoryStream(content)

@@ -184,7 +184,7 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
     }
 
     private static SlowMachine<string?> NewAsyncMachine(NodePlatform platform) =>
-        new(new TextTable(), () => new TextTable(), platform, () => Rig.Ms(1));
+        new(last: null, () => new TextTable(), platform, () => Rig.Ms(1));
 
     private StoreNodeOptions HostOptionsOf(KvServerOptions options) =>
         new(options, Directory, _ => { }) { IsHosted = entry != Entry.Serve };
