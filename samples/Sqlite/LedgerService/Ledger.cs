@@ -10,7 +10,7 @@ namespace Samples;
 /// Accounts and their payments in a SQLite database. The calls run one at a time on the thread pool, so they share one
 /// connection, and may block.
 /// </summary>
-internal sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposable
+public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposable
 {
     private const string Schema = """
         create table if not exists accounts (name text primary key, balance integer, payments integer);
@@ -22,14 +22,7 @@ internal sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDispos
 
     private FileStream? _snapshot;
 
-    public long StateBytes
-    {
-        get
-        {
-            using var size = Prepare("select page_count * page_size from pragma_page_count, pragma_page_size");
-            return (long)size.ExecuteScalar()!;
-        }
-    }
+    public long StateBytes => Number("select page_count * page_size from pragma_page_count, pragma_page_size");
 
     public string? WhyUnreadable(ReadOnlyMemory<byte> command)
     {
@@ -71,12 +64,19 @@ internal sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDispos
     public ValueTask<Account> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
         new(AccountOf(Encoding.UTF8.GetString(query.Span)));
 
-    public ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
+    public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
     {
-        Execute("pragma wal_checkpoint(truncate)");
+        // A checkpoint that a reader blocks does not throw. It returns 1, and leaves the main file incomplete.
+        for (var attempts = 1; Number("pragma wal_checkpoint(truncate)") != 0; attempts++)
+        {
+            if (attempts == 100)
+                throw new IOException($"Another program keeps {path} open, so the snapshot would be incomplete.");
+            await Task.Delay(100, cancellationToken);
+        }
+
         Execute("pragma wal_autocheckpoint = 0");
         _snapshot = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
-        return new(_snapshot);
+        return _snapshot;
     }
 
     public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
@@ -122,6 +122,12 @@ internal sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDispos
         using var command = Prepare(sql, key);
         using var row = command.ExecuteReader();
         return row.Read() ? new Account(row.GetInt64(0), row.GetInt64(1)) : null;
+    }
+
+    private long Number(string sql)
+    {
+        using var command = Prepare(sql);
+        return (long)command.ExecuteScalar()!;
     }
 
     private void Execute(string sql, params object[] values)

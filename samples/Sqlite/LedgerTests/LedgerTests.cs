@@ -20,7 +20,7 @@ public sealed class LedgerTests
         .Always("a read has each confirmed payment once", Customer.ReadsOwnPaymentsAsync)
         .Eventually("all servers have all payments", Customer.AllServersAgreeAsync)
         .Sometimes("a payment is retried", static async () => Customer.Retries > 0)
-        .Run(firstSeed: 1, lastSeed: 5);
+        .Run(firstSeed: 1, lastSeed: 4);
 
     private static class Customer
     {

@@ -13,10 +13,14 @@ internal sealed class MachineRole<TResult>(
     HostedGroups<TResult> groups, GroupMachines<TResult> machines)
     : ServerRole(options, server, services)
 {
+    private readonly CancellationTokenSource _released = new();
     private MachineNode<TResult>? _node;
     private Meter? _meter;
 
     public override string Name => $"the state machine {section}";
+
+    /// <summary>A recovery releases its own machines. It must never save one that is disposed.</summary>
+    public override bool NeedsRelease => Options.Start != ServerStart.RecoverWithDataLoss;
 
     public override Task RecoverAsync(ServerRecovery recovery, NodePlatform platform) =>
         recovery.RecoverGroupsAsync(machines);
@@ -26,7 +30,7 @@ internal sealed class MachineRole<TResult>(
 
     public override async Task<IMemberNode> StartAsync(HostedNode host, StoreNodeOptions node, NodePlatform platform)
     {
-        _node = await host.StartAsync(() => MachineNode<TResult>.StartAsync(node, machines, platform));
+        _node = await host.StartAsync(() => MachineNode<TResult>.StartAsync(node, machines, platform, _released.Token));
         Measure(_node.Node, [.. _node.Replicas]);
         groups.Attach(host.Machine, _node.Replicas);
         return _node;
@@ -34,7 +38,8 @@ internal sealed class MachineRole<TResult>(
 
     public override Task ReleaseAsync(NodePlatform platform)
     {
-        // After a fault in one group, the others still run.
+        // The node may still be starting. After a fault in one group, the others still run.
+        _released.Cancel();
         _node?.Node.Dispose();
         return machines.ReleaseAsync();
     }
@@ -43,6 +48,7 @@ internal sealed class MachineRole<TResult>(
     {
         groups.End();
         _meter?.Dispose();
+        _released.Dispose();
     }
 
     private void Measure(RaftNode node, Replica<TResult>[] replicas)

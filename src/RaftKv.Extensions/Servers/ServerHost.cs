@@ -24,12 +24,15 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
     private HealthProbe? _health;
     private IMemberNode? _node;
     private bool _waitsForCluster;
+    private volatile bool _isReleased;
 
     public ServerRole Role { get; } = role;
 
     private ServerHostOptions Options => Role.Options;
 
     private KvServerOptions Server => Role.Server;
+
+    private TimeSpan StopTimeout => Server.Replica.Raft.ElectionTimeout * TimeoutsToStop;
 
     public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -49,6 +52,12 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
                 + "a cluster that has run. To join a cluster, set it to Join. With Auto, the server asks the others.",
                 missing);
         }
+        catch
+        {
+            // A host does not stop the services of a start that has failed or was cancelled.
+            await ReleaseAsync(cancellationToken).ConfigureAwait(false);
+            throw;
+        }
     }
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
@@ -63,13 +72,18 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
     /// </summary>
     public async Task StoppedAsync(CancellationToken cancellationToken)
     {
-        await Role.CloseAsync(hasFailed: _fault.Task.IsCompleted).ConfigureAwait(false);
-        if (Interlocked.Exchange(ref _node, null) is not { } node)
-            return;
-        var timeout = Server.Replica.Raft.ElectionTimeout * TimeoutsToStop;
-        if (!_fault.Task.IsCompleted)
-            await OnLoopAsync(_ => node.StopAsync()).WaitAsync(timeout, CancellationToken.None).ConfigureAwait(false);
-        await ReleaseAsync(timeout, cancellationToken).ConfigureAwait(false);
+        try
+        {
+            await Role.CloseAsync(hasFailed: _fault.Task.IsCompleted).ConfigureAwait(false);
+            if (Interlocked.Exchange(ref _node, null) is not { } node || _fault.Task.IsCompleted)
+                return;
+            var stopping = OnLoopAsync(_ => node.StopAsync());
+            await stopping.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(false);
+        }
+        finally
+        {
+            await ReleaseAsync(cancellationToken).ConfigureAwait(false);
+        }
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(
@@ -172,7 +186,9 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
         }
         catch (Exception fault)
         {
-            Fail(fault);
+            // A stop makes the start fail.
+            if (!_isReleased)
+                Fail(fault);
         }
     }
 
@@ -186,22 +202,24 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
 
     private async Task RecoverAsync(NodePlatform platform)
     {
-        await Role.RecoverAsync(new ServerRecovery(Server, platform, Role.Log), platform);
+        var server = await ServerRecovery.WithStoredIdAsync(Server, platform.Disk);
+        await Role.RecoverAsync(new ServerRecovery(server, platform, Role.Log), platform);
         lifetime.ApplicationStarted.Register(lifetime.StopApplication);
     }
 
     /// <summary>Waits for a call of the user's code while the host has time left, and at least for a timeout.</summary>
-    private async Task ReleaseAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    private async Task ReleaseAsync(CancellationToken cancellationToken)
     {
-        if (_host is not { Machine: { Platform.Loop.IsStopped: false } machine })
+        if (!Role.NeedsRelease || _isReleased || _host is not { Machine: { Platform.Loop.IsStopped: false } machine })
             return;
+        _isReleased = true;
         var releasing = machine.RunAsync(async platform =>
         {
             await Role.ReleaseAsync(platform);
             return true;
         });
         const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing;
-        await ((Task)releasing).WaitAsync(timeout, CancellationToken.None).ConfigureAwait(Quietly);
+        await ((Task)releasing).WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(Quietly);
         await ((Task)releasing).WaitAsync(cancellationToken).ConfigureAwait(Quietly);
         if (releasing.IsCompleted)
             await releasing.ConfigureAwait(false);

@@ -142,9 +142,9 @@ internal sealed class ServerHostOptions
         Tls()?.Validate();
         if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListenAddress ?? address).IsLoopback)
             throw new ArgumentException(
-                $"Other machines can reach {ListenAddress ?? address}, and without TLS everybody there could read "
-                + "and change everything. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted "
-                + "network.");
+                $"Other machines can reach {ListenAddress ?? address}, and without TLS everybody there could "
+                + $"{(hosted is null ? "read and change everything" : "call every method")}. Give CaFile, CertFile and "
+                + "KeyFile, or set AllowPlaintext on a trusted network.");
         var server = new KvServerOptions
         {
             ClusterId = ClusterId,

@@ -10,6 +10,28 @@ namespace RaftKv.Extensions;
 /// <summary>Makes a new cluster from the data of one server, for <c>Start=RecoverWithDataLoss</c>.</summary>
 internal sealed partial class ServerRecovery(KvServerOptions server, NodePlatform platform, ILogger log)
 {
+    /// <summary>A server that has replaced another with <c>Start=Auto</c> has a new id at the same address.</summary>
+    public static async Task<KvServerOptions> WithStoredIdAsync(KvServerOptions server, IDisk disk)
+    {
+        try
+        {
+            if (await SegmentHeader.ReadFirstAsync(disk) is not var (name, sector) || FirstReleaseLog.IsSegment(sector))
+                return server;
+            var id = SegmentHeader.OwnerOf(sector, name).Node;
+            if (id == server.Replica.Raft.Id)
+                return server;
+            var stored = await StoredMembers.ReadAsync(server.ClusterId, id, server.Storage, disk);
+            return stored.Configuration.Find(id)?.Address == server.Address
+                ? server with { Replica = server.Replica with { Raft = server.Replica.Raft with { Id = id } } }
+                : server;
+        }
+        catch (CorruptStorageException)
+        {
+            // The recovery finds the damage, too.
+            return server;
+        }
+    }
+
     /// <exception cref="IOException">The disk fails, or the data cannot be recovered.</exception>
     public async Task RecoverStoreAsync()
     {

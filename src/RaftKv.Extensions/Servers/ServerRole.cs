@@ -18,6 +18,9 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
     /// <summary>Names the content in messages.</summary>
     public abstract string Name { get; }
 
+    /// <summary>Whether <see cref="ReleaseAsync"/> has anything to do.</summary>
+    public virtual bool NeedsRelease => false;
+
     public ServerHostOptions Options { get; } = options;
 
     public KvServerOptions Server { get; } = server;
@@ -46,7 +49,7 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
     /// <summary>Ends the role's clients, before the node stops.</summary>
     public virtual Task CloseAsync(bool hasFailed) => Task.CompletedTask;
 
-    /// <summary>Disposes the user's objects, after the node has stopped or failed.</summary>
+    /// <summary>Disposes the user's objects, after a stop or a fault. It also ends a start.</summary>
     public virtual Task ReleaseAsync(NodePlatform platform) => Task.CompletedTask;
 
     /// <summary>Ends the role's clients at once, while the loop still runs.</summary>

@@ -9,6 +9,9 @@ internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateM
 {
     private readonly Queue<IStateMachine<TResult>> _created = [];
 
+    // A start that fails and a host that stops may both wait for these.
+    private readonly List<Task> _releases = [];
+
     /// <summary>Creates a machine in its initial state.</summary>
     public IStateMachine<TResult> Create(GroupId group, NodePlatform platform)
     {
@@ -21,10 +24,9 @@ internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateM
     public async Task ReleaseAsync()
     {
         // All begin at once, so that a call which hangs keeps no other machine open.
-        var releases = new List<Task>();
         while (_created.TryDequeue(out var machine))
-            releases.Add(ReleaseAsync(machine));
-        foreach (var release in releases)
+            _releases.Add(ReleaseAsync(machine));
+        foreach (var release in _releases.ToArray())
             await release;
     }
 

@@ -12,6 +12,9 @@ namespace RaftKv.Maintenance;
 /// </summary>
 internal sealed class MachineNode<TResult> : IMemberNode
 {
+    /// <summary>A slow call costs no leadership. One that takes so many election timeouts only here is stuck.</summary>
+    private const int TimeoutsOfStuckCall = 100;
+
     private readonly List<Replica<TResult>> _replicas = [];
 
     private MachineNode(KvServerOptions options, NodePlatform platform)
@@ -31,12 +34,13 @@ internal sealed class MachineNode<TResult> : IMemberNode
 
     public MemberPublisher? Publisher { get; private set; }
 
-    /// <summary>Reads the data, repairs it if need be, and starts all groups.</summary>
+    /// <summary>Reads the data, repairs it if need be, and starts all groups. Cancel it on the loop.</summary>
     /// <exception cref="IOException">
     /// The disk fails, the options contradict the data, or the data is missing or damaged beyond repair.
     /// </exception>
     public static async Task<MachineNode<TResult>> StartAsync(
-        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform)
+        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform,
+        CancellationToken cancellationToken = default)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Node");
         var storage = NodeDirectory.LoggingCuts(options.Server.Storage, platform.Logging);
@@ -45,14 +49,14 @@ internal sealed class MachineNode<TResult> : IMemberNode
             (options, _) = await MemberStart.PrepareAsync(options, platform, log);
         try
         {
-            return await StartOnceAsync(options, machines, platform, log);
+            return await StartOnceAsync(options, machines, platform, log, cancellationToken);
         }
         catch (CorruptStorageException damage)
         {
             if (options.MachineGroups > 1)
                 throw new DamagedMember(options, platform, damage).RefusalOfSeveralGroups();
             await MemberRepair.RunAsync(options, platform, damage, log);
-            return await StartOnceAsync(options, machines, platform, log);
+            return await StartOnceAsync(options, machines, platform, log, cancellationToken);
         }
     }
 
@@ -74,9 +78,12 @@ internal sealed class MachineNode<TResult> : IMemberNode
     }
 
     private static async Task<MachineNode<TResult>> StartOnceAsync(
-        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform, ILogger log)
+        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform, ILogger log,
+        CancellationToken cancellationToken)
     {
+        cancellationToken.ThrowIfCancellationRequested();
         var node = new MachineNode<TResult>(options.Server, platform);
+        using var cancellation = cancellationToken.Register(node.Node.Dispose);
         try
         {
             await node.PrepareGroupsAsync(options);
@@ -124,6 +131,9 @@ internal sealed class MachineNode<TResult> : IMemberNode
             var replica = await Node.StartGroupAsync(group, Options.Replica, machines.Create(group, Node.Platform));
             _replicas.Add(replica);
             replica.Failed += options.Failed;
+            var channels = new MemberChannels(Node, group);
+            replica.Notices.Changed += channels.ForgetFormerMembers;
+            _ = new ApplyLagMonitor(replica, channels, Node.Time, static () => false, TimeoutsOfStuckCall);
             if (group == GroupId.First)
                 MemberStart.Guard(Node, replica, options, log);
         }

@@ -120,6 +120,37 @@ public sealed class MachineHostTests : IDisposable
         await Eventually.EqualsAsync(4, async () => (await GroupsOf(joiner).QueryAsync(_second, default)).Answer);
     }
 
+    [Fact]
+    public async Task A_server_that_has_replaced_another_recovers_with_its_usual_settings()
+    {
+        using (var host = await StartAsync(4, members: 0, groups: 1, "Start=Init", $"Members:4={_rig.AddressOf(1)}"))
+            await AddAsync([host], _first, 3);
+        var directory = $"DataDirectory={_rig.Directory.File("4")}";
+
+        (await StartAsync(1, members: 1, groups: 1, "Start=RecoverWithDataLoss", directory)).Dispose();
+
+        Assert.Equal(4, await AddAsync([await StartAsync(1, 1, 1, "Start=Auto", directory)], _first, 1));
+    }
+
+    [Theory]
+    [InlineData("Init")]
+    [InlineData("Auto")]
+    public async Task A_stop_during_the_start_cancels_the_running_call_and_disposes_the_machine(string start)
+    {
+        var machine = new Sum { HasEndlessStart = true };
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddAsyncStateMachine(_rig.Section(1, members: 1, $"Start={start}"), (_, _) => machine);
+        using var host = builder.Build();
+        var lifetime = host.Services.GetRequiredService<IHostApplicationLifetime>();
+        var running = host.RunAsync();
+        await Eventually.HoldsAsync("the first call runs", () => machine.IsBlocked);
+
+        lifetime.StopApplication();
+
+        Assert.True(await Record.ExceptionAsync(() => running) is null or OperationCanceledException);
+        Assert.True(machine is { IsBlocked: false, IsDisposed: true });
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
@@ -212,7 +243,16 @@ public sealed class MachineHostTests : IDisposable
 
         public bool IsDisposed { get; private set; }
 
-        public async ValueTask ClearAsync(CancellationToken cancellationToken) => _sum = 0;
+        public bool HasEndlessStart { get; init; }
+
+        public async ValueTask ClearAsync(CancellationToken cancellationToken)
+        {
+            _sum = 0;
+            IsBlocked = HasEndlessStart;
+            if (HasEndlessStart)
+                cancellationToken.WaitHandle.WaitOne(TimeSpan.FromMinutes(1));
+            IsBlocked = false;
+        }
 
         public ValueTask<long> ApplyAsync(
             LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>

@@ -19,7 +19,7 @@ internal sealed class ApplyLagMonitor
     private const int LongestPauseInTimeouts = 640;
     private const int StallInTimeouts = 2;
 
-    private readonly Replica<KvResult> _replica;
+    private readonly IReplica _replica;
     private readonly TimeProvider _time;
     private readonly MemberChannels _channels;
     private readonly Func<bool> _beginsVersion;
@@ -39,14 +39,15 @@ internal sealed class ApplyLagMonitor
     /// <param name="beginsVersion">
     /// Says whether the entries wait for a new version of a class. A successor would have to do the same work.
     /// </param>
+    /// <param name="timeouts">How many election timeouts an entry may take.</param>
     public ApplyLagMonitor(
-        Replica<KvResult> replica, MemberChannels channels, TimeProvider time, Func<bool> beginsVersion)
+        IReplica replica, MemberChannels channels, TimeProvider time, Func<bool> beginsVersion, int timeouts = 1)
     {
         _replica = replica;
         _time = time;
         _channels = channels;
         _beginsVersion = beginsVersion;
-        _limit = replica.Raft.Options.ElectionTimeout;
+        _limit = timeouts * replica.Raft.Options.ElectionTimeout;
         replica.Notices.LeaderHasUnapplied += Check;
     }
 

@@ -197,6 +197,25 @@ public sealed class EntryTests
             Assert.Single(lab.Replicas.Select(replica => replica.Applied).Distinct());
         });
 
+    [Theory]
+    [InlineData(Entry.MachineHost)]
+    [InlineData(Entry.AsyncMachineHost)]
+    public void A_slow_state_machine_keeps_the_lead_and_a_stuck_one_hands_it_over(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, entry);
+        await lab.FoundAsync();
+        var leader = (Replica<string?>)lab[lab[1].Raft.Leader.Value];
+        leader.Applier.MayApply = _ => false;
+
+        var stuck = leader.ProposeAsync("key=value"u8.ToArray());
+
+        await rig.SleepAsync(TimeSpan.FromSeconds(20));
+        Assert.Equal(Role.Leader, leader.Raft.Role);
+        await rig.UntilAsync(() => stuck.IsCompleted, TimeSpan.FromSeconds(20));
+        await rig.SleepAsync(Rig.Moment);
+        await lab.WriteAsync("later");
+    });
+
     private static async Task DamageAsync(IDisk disk, byte[] text)
     {
         using var log = await disk.OpenAsync(SegmentHeader.FileName(1));

@@ -46,6 +46,10 @@ public interface IAsyncStateMachine<TResult>
     /// Captures the whole state for a snapshot. The replica reads the stream while later commands and queries run, so
     /// those must not change its bytes. It disposes the stream between two calls, and before the next cut or restore.
     /// </summary>
+    /// <remarks>
+    /// Two cuts without a command between them must be equal. If equal states of different replicas give different
+    /// bytes, the transfer of a snapshot starts again after a change of the leader.
+    /// </remarks>
     ValueTask<Stream> CutAsync(CancellationToken cancellationToken);
 
     /// <summary>Replaces the whole state by the bytes of a cut. The stream cannot seek, and has no length.</summary>

@@ -1,0 +1,34 @@
+using Microsoft.Data.Sqlite;
+using RaftKv.Consensus;
+using Xunit;
+
+namespace Samples;
+
+public sealed class SnapshotTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Fact]
+    public async Task ACutHasExactlyTheEarlierPaymentsAlthoughAReaderHasBlockedIt()
+    {
+        var path = Path.Combine(_folder.FullName, "first.db");
+        using var ledger = new Ledger(path);
+        await ledger.ClearAsync(default);
+        using var reader = new SqliteConnection($"Data Source={path};Pooling=false");
+        reader.Open();
+        using var read = new SqliteCommand("begin; select count(*) from payments", reader);
+        read.ExecuteScalar();
+        await ledger.ApplyAsync(new LogIndex(1), new Payment("before", "alice", 10).ToBytes(), default);
+
+        var cut = ledger.CutAsync(default);
+        reader.Close();
+        await using var snapshot = await cut;
+        await ledger.ApplyAsync(new LogIndex(2), new Payment("after", "alice", 10).ToBytes(), default);
+
+        using var copy = new Ledger(Path.Combine(_folder.FullName, "second.db"));
+        await copy.RestoreAsync(snapshot, default);
+        Assert.Equal(new Account(10, 1), await copy.QueryAsync("alice"u8.ToArray(), default));
+    }
+}
