@@ -72,14 +72,15 @@ public sealed class EscapeDetector : EventListener
     private void Watch()
     {
         _thread = Environment.CurrentManagedThreadId;
-        // An idle pool notices a new listener only when it gets work. So give it work until an event arrives.
+        // An idle pool notices a new listener only when it gets work. So give it work until an event arrives. On a
+        // busy machine, or beside tests that block its threads, the pool may take many seconds to run that work.
         var isHeard = SpinWait.SpinUntil(
             () =>
             {
                 ThreadPool.UnsafeQueueUserWorkItem(static _ => { }, null);
                 return _isHeard;
             },
-            TimeSpan.FromSeconds(5));
+            TimeSpan.FromMinutes(1));
         if (!isHeard)
             throw new InvalidOperationException($"{Source} does not report the use of the thread pool.");
         _escape = null;
