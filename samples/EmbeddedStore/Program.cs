@@ -12,5 +12,6 @@ if (builder.Configuration["Etcd"] is { } address)
 var app = builder.Build();
 app.MapHealthChecks("/health");
 app.MapPut("/keys/{key}", (string key, string value, Clerk store) => store.PutAsync(key, value));
-app.MapGet("/keys/{key}", (string key, Clerk store) => store.GetStringAsync(key));
+app.MapGet("/keys/{key}", async (string key, Clerk store) =>
+    await store.GetStringAsync(key) is { } value ? Results.Text(value) : Results.NotFound());
 app.Run();
