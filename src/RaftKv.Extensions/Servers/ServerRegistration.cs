@@ -13,7 +13,7 @@ internal sealed partial class ServerRegistration(string name, string clusterId)
 
     public string ClusterId { get; } = clusterId;
 
-    /// <summary>What the health check reports when it fails; <see langword="null"/>: unhealthy.</summary>
+    /// <summary>The status of a failed health check; <see langword="null"/>: unhealthy.</summary>
     public HealthStatus? FailureStatus { get; init; }
 
     public IEnumerable<string>? Tags { get; init; }

@@ -9,7 +9,7 @@ using RaftKv.Server;
 namespace RaftKv.Extensions;
 
 /// <summary>
-/// What a <see cref="ServerHost"/> serves: the store, a class or a state machine. The host calls the methods in their
+/// A <see cref="ServerHost"/> serves one role: a store, a class or a state machine. The host calls the methods in their
 /// order here, and those with a platform on the node's loop.
 /// </summary>
 internal abstract class ServerRole(ServerHostOptions options, KvServerOptions server, IServiceProvider services)

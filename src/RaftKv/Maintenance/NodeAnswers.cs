@@ -5,7 +5,7 @@ using RaftKv.Rpc;
 
 namespace RaftKv.Maintenance;
 
-/// <summary>What one node has told a <see cref="StoreStatus"/>. Use it on the loop.</summary>
+/// <summary>The answers of one node to a <see cref="StoreStatus"/>. Use it on the loop.</summary>
 internal sealed class NodeAnswers(NodeCalls calls, string address, CancellationToken cancellationToken)
 {
     // A node that has failed once gets no further question, because each could cost a whole timeout.

@@ -1,7 +1,7 @@
 namespace RaftKv.Server;
 
 /// <summary>
-/// What one node knows about the limits of all nodes, and about the sizes of all shards. A node's load is the sum of
+/// The limits of all nodes and the sizes of all shards, as one node knows them. A node's load is the sum of
 /// the shards that it has or will get, so the load of an absent node is known, too.
 /// </summary>
 internal sealed class ShardLoads

@@ -5,7 +5,7 @@ namespace RaftKv.Server;
 /// <summary>A replica's use of the disk as its node sees it, whatever the state machine is.</summary>
 internal interface IReplicaDisk
 {
-    /// <summary>What the replica has no room for; <see langword="null"/> if it waits for nothing.</summary>
+    /// <summary>The file for which the replica lacks space; <see langword="null"/> if it waits for nothing.</summary>
     DiskWait? Wait { get; }
 
     /// <summary>Whether the leader's snapshot has no room.</summary>

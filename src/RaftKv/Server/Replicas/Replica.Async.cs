@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Server;
 
-// What a replica does differently for an IAsyncStateMachine. The folder Async has the rest.
+// A replica needs these members for an IAsyncStateMachine. The folder Async has the rest.
 public sealed partial class Replica<TResult>
 {
     /// <summary>The approximate memory of a caller that waits for its result.</summary>

@@ -29,7 +29,7 @@ public interface IAsyncStateMachine<TResult>
     ulong StateHash => 0;
 
     /// <summary>
-    /// Makes the state empty, and deletes whatever an earlier run has left on the disk. This is the first call at each
+    /// Makes the state empty, and deletes any of its files that are still on the disk. This is the first call at each
     /// start. The newest snapshot and the log then rebuild the state.
     /// </summary>
     ValueTask ClearAsync(CancellationToken cancellationToken);
