@@ -51,6 +51,9 @@ public sealed record ServerStatus(
     /// <summary>Whether a running replica has a user's own state machine. Only a store has sessions.</summary>
     internal bool HasOwnStateMachine => Connections is not null && MaxSessions == 0;
 
+    /// <summary>Names what the server replicates; <see langword="null"/> if it does not tell.</summary>
+    internal string? Content => HasOwnStateMachine || MaxSessions > 0 ? NameContent(HasOwnStateMachine) : null;
+
     /// <summary>Whether the server is still reading its data. Until then, the rest of the status is unknown.</summary>
     public bool IsStarting { get; init; }
 
@@ -101,6 +104,10 @@ public sealed record ServerStatus(
 
     /// <summary>The release that the server runs, such as 0.3.0. It is empty for the releases before that.</summary>
     public string Release { get; init; } = "";
+
+    /// <summary>The words of <see cref="Content"/>.</summary>
+    internal static string NameContent(bool isOwnStateMachine) =>
+        isOwnStateMachine ? "a user's state machine" : "a key-value store";
 
     /// <summary>The status of a server that has no replica yet.</summary>
     internal static ServerStatus Blank(NodeId id) => new(

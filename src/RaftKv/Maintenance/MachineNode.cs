@@ -60,12 +60,19 @@ internal sealed class MachineNode<TResult> : IMemberNode
         }
     }
 
-    public async Task StopAsync()
+    /// <summary>Gives the lead of all groups away, and asks the other nodes not to give any back.</summary>
+    public async Task HandOverAsync()
     {
-        Publisher?.Dispose();
+        Node.IsLeaving = true;
         var leaders = _replicas.FindAll(replica => replica.Raft.Role == Role.Leader);
         foreach (var transfer in leaders.ConvertAll(leader => leader.TransferAsync()))
             await transfer;
+    }
+
+    public async Task StopAsync()
+    {
+        Publisher?.Dispose();
+        await HandOverAsync();
 
         var timeout = Options.Replica.Raft.ElectionTimeout;
         var since = Node.Time.GetTimestamp();
@@ -125,10 +132,14 @@ internal sealed class MachineNode<TResult> : IMemberNode
     /// <summary>Group 0 comes first, because its guards keep other clusters away from all groups.</summary>
     private async Task StartGroupsAsync(StoreNodeOptions options, GroupMachines<TResult> machines, ILogger log)
     {
+        var settings = Options.Replica with
+        {
+            RequireOwnData = data => DataKind.RequireNoStoreAsync(options.Directory, data),
+        };
         for (var number = 0; number < options.MachineGroups; number++)
         {
             var group = new GroupId(number);
-            var replica = await Node.StartGroupAsync(group, Options.Replica, machines.Create(group, Node.Platform));
+            var replica = await Node.StartGroupAsync(group, settings, machines.Create(group, Node.Platform));
             _replicas.Add(replica);
             replica.Failed += options.Failed;
             var channels = new MemberChannels(Node, group);

@@ -14,15 +14,20 @@ internal static class StoreEvidence
     /// <exception cref="IOException">Nothing identifies a store.</exception>
     public static void Require(NodeId node, SnapshotId snapshot, IEnumerable<LogEntry> entries)
     {
-        if (snapshot != SnapshotId.None)
-            return;
+        if (snapshot == SnapshotId.None && AreOfOtherProgram(entries))
+            throw Refusal(node, "Its log has commands that are not those of a store.");
+    }
+
+    /// <summary>Judges a log from its first entry on.</summary>
+    public static bool AreOfOtherProgram(IEnumerable<LogEntry> entries)
+    {
         var readable = 0;
         var unreadable = 0;
         foreach (var entry in entries.Where(entry => entry.Kind == EntryKind.Command))
         {
             var operation = OperationOf(entry);
             if (operation is KvOperation.BeginHistory or KvOperation.OpenSession)
-                return;
+                return false;
             if (operation is null)
                 unreadable++;
             else
@@ -30,9 +35,10 @@ internal static class StoreEvidence
         }
 
         // A few of a user's commands may happen to look like those of a store.
-        if (unreadable > readable)
-            throw Refusal(node, "Its log has commands that are not those of a store.");
+        return unreadable > readable;
     }
+
+    public static bool IsReadable(LogEntry command) => OperationOf(command) is not null;
 
     /// <summary>The error for a snapshot that is whole, but that a store cannot load.</summary>
     public static IOException RefusalOfSnapshot(NodeId node, InvalidDataException problem) =>

@@ -93,9 +93,17 @@ internal sealed partial class StoreNode(
     /// <summary>Starts the server. If its data is damaged, the other members give it new data first.</summary>
     private static async Task<KvServer> StartServerAsync(StoreNodeOptions options, NodePlatform platform, ILogger log)
     {
+        var replica = options.Server.Replica with
+        {
+            RequireOwnData = data => DataKind.RequireStoreAsync(options.Directory, data),
+        };
         try
         {
             return await StartOnceAsync();
+        }
+        catch (InvalidDataException unreadable)
+        {
+            throw new InvalidDataException($"{unreadable.Message} {DataKind.Advice}", unreadable);
         }
         catch (CorruptStorageException damage) when (!options.Server.NodesReturn)
         {
@@ -104,7 +112,7 @@ internal sealed partial class StoreNode(
         }
 
         Task<KvServer> StartOnceAsync() => KvServer.StartAsync(
-            options.Server, platform,
+            options.Server with { Replica = replica }, platform,
             options.Observer is { } observer ? machine => observer(GroupId.First, machine) : null);
     }
 

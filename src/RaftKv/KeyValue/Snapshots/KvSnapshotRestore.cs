@@ -14,6 +14,9 @@ internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, A
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly KvSnapshotReader _reader = new(options);
 
+    /// <summary>The bytes of the complete blocks so far.</summary>
+    public long AcceptedBytes { get; private set; }
+
     /// <summary>Frees the memory and the scratch file of a restore that will not be completed.</summary>
     public void Abandon() => _reader.State.Close();
 
@@ -34,6 +37,7 @@ internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, A
             if (_block.WrittenCount < sizeof(int) + (long)length)
                 continue;
             _reader.ReadBlock(_block.WrittenSpan[sizeof(int)..]);
+            AcceptedBytes += _block.WrittenCount;
             _block.ResetWrittenCount();
             if (!_reader.State.IsClosed)
                 _reader.State.Memory.MeasureRestore(reservedBytes);

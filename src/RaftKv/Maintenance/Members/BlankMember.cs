@@ -22,6 +22,9 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private ClusterLife? _namedCluster;
     private string? _reason;
 
+    /// <summary>Whether the member runs a user's state machine instead of a store.</summary>
+    public bool HasOwnStateMachine { get; init; }
+
     private string Replace => $"{plan.Advice.Replace} That needs a majority with data. Without one, "
         + $"{plan.Advice.Recover} on a member that has data.";
 
@@ -58,6 +61,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
             string[] asked = [.. _others.Union(listener?.Callers ?? [])];
             var answers = await calls.AskAsync(asked);
             var running = SelectRunning(answers);
+            RequireOwnKind(running);
             hasSeenCluster |= running.Length > 0;
             evidence?.Update(answers);
             var mayFound = !hasSeenCluster && evidence is { ForbidsFounding: false };
@@ -89,6 +93,16 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         if (named.Length > 0 && Newest(named) is { Configuration.Founding: not 0 } newest)
             _namedCluster = new ClusterLife(newest.Configuration.Founding, newest.Incarnation);
         return Array.FindAll(running, answer => _namedCluster?.IsForeign(answer.Status!) != true);
+    }
+
+    private void RequireOwnKind(ServerAnswer[] running)
+    {
+        var own = ServerStatus.NameContent(HasOwnStateMachine);
+        foreach (var (address, status, _) in running.Where(answer => _others.Contains(answer.Address)))
+        {
+            if (status!.Content is { } other && other != own)
+                throw Refusal($"it runs {own}, but the member at {address} runs {other}. Check the addresses.");
+        }
     }
 
     /// <summary>A server that still reads its data may have seen an election.</summary>

@@ -47,7 +47,8 @@ internal static class MemberStart
         // Other founders must not count on this member, so it does not even listen.
         if (plan.IsNew && NewStorage.HasLostLog(names))
             throw MissingStorageException.OfLostLog(plan.Advice.Replace);
-        var decision = await new BlankMember(plan, server, platform, log).DecideAsync();
+        var blank = new BlankMember(plan, server, platform, log) { HasOwnStateMachine = options.MachineGroups > 0 };
+        var decision = await blank.DecideAsync();
         if (decision.Founders is { } founders)
         {
             // An interrupted founding leaves its marker, so without one the layout is from an earlier life.

@@ -11,7 +11,11 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : IRpcService
 {
-    private readonly NewMemberCheck _newMembers = new(node.Links.Channels, self);
+    private readonly NewMemberCheck _newMembers = new(node.Links.Channels, self)
+    {
+        OwnStatus = () => node.Find(GroupId.First) is { } first ? StatusOf(node, first) : null,
+    };
+
     private (string Client, string Request)? _lastBusy;
 
     public void OnRequest(in Frame request, RpcReply reply)
@@ -245,7 +249,7 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
             HasLostFiles = raft.IsWithdrawn,
             Incarnation = node.Incarnation,
             Groups = node.GroupCount > 1 ? (node.GroupCount, node.LedGroupCount) : default,
-            ElectionPriority = raft.Options.ElectionPriority,
+            ElectionPriority = node.IsLeaving ? 0 : raft.Options.ElectionPriority,
             Refused = node.RefusedServers.Latest,
             Followers =
             [

@@ -16,6 +16,9 @@ internal sealed class NewMemberCheck(KeptChannels channels, RpcIdentity self)
 
     private int _running;
 
+    /// <summary>Returns the status of this node's first group; <see langword="null"/> if that does not run.</summary>
+    public Func<ServerStatus?> OwnStatus { get; init; } = static () => null;
+
     /// <summary>Checks the members that are added, one after the other.</summary>
     /// <param name="founding">The cluster's <see cref="Configuration.Founding"/>.</param>
     /// <param name="changes">The changes.</param>
@@ -68,8 +71,9 @@ internal sealed class NewMemberCheck(KeptChannels channels, RpcIdentity self)
             channel => channel.CallAsync(new StatusRequest(), patience, CancellationToken.None));
         return result.Outcome switch
         {
+            RpcOutcome.Replied => RefusalOfOtherKind(added, result.Reply?.Server),
             // A server without support for this request has still welcomed us.
-            RpcOutcome.Replied or RpcOutcome.Rejected => null,
+            RpcOutcome.Rejected => null,
             RpcOutcome.Refused => new KvReply(
                 KvStatus.Rejected, $"the server at {added.Address} refuses this cluster: {result.Reason}"),
             // The node may be starting. The Clerk retries until its time-out.
@@ -78,4 +82,9 @@ internal sealed class NewMemberCheck(KeptChannels channels, RpcIdentity self)
                 $"{added.Node.Name} does not answer at {added.Address} ({result.Reason}); {Advice(result.TlsFault)}"),
         };
     }
+
+    private KvReply? RefusalOfOtherKind(ChannelTarget added, ServerStatus? status) =>
+        (OwnStatus()?.Content, status?.Content) is ({ } own, { } other) && own != other
+            ? new KvReply(KvStatus.Rejected, $"the server at {added.Address} runs {other}, and this cluster {own}")
+            : null;
 }

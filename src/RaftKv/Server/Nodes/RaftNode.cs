@@ -166,6 +166,9 @@ public sealed class RaftNode : IDisposable
     /// <summary>Servers that tried to connect but belong to another cluster.</summary>
     internal RefusedServers RefusedServers { get; }
 
+    /// <summary>Whether the node will stop soon. Then its status has the lowest election priority.</summary>
+    internal bool IsLeaving { get; set; }
+
     /// <summary>The time of the last backup of any group, in seconds since 1970; 0: none since the start.</summary>
     internal long LastBackupSeconds { get; private set; }
 

@@ -21,6 +21,9 @@ internal interface IReplicaOwner
     /// <summary>Whether another thread uses the state, so no entry may be applied. A turn follows its end.</summary>
     bool IsWorkerBusy => false;
 
+    /// <summary>Names the call of the user's code behind which reads wait; <see langword="null"/>: none.</summary>
+    string? WhyReadsWait => null;
+
     /// <summary>Waits until no call of the state machine runs any more. The replica has stopped by then.</summary>
     Task WaitForCallsAsync() => Task.CompletedTask;
 

@@ -75,6 +75,9 @@ public sealed record ReplicaOptions
     /// <summary>The log's place in the budget of its process. Only the options of a running replica have one.</summary>
     internal LogLimit? Limit { get; init; }
 
+    /// <summary>Throws if the stored data belongs to another kind of state machine. It runs first at a start.</summary>
+    internal Func<Storage.Recovered, Task>? RequireOwnData { get; init; }
+
     /// <summary>The <see cref="Limit"/>, unless the program has set its own.</summary>
     internal LogLimit? DefaultLimit => HasMaxLogBytes ? null : Limit;
 

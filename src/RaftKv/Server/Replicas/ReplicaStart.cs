@@ -18,6 +18,8 @@ internal static class ReplicaStart
         var asynchronous = machine as AsyncMachine<TResult>;
         try
         {
+            if (options.RequireOwnData is { } requireOwnData)
+                await requireOwnData(recovered);
             if (asynchronous is not null)
                 await asynchronous.ClearAsync();
             if (state.Snapshot != SnapshotId.None)

@@ -36,6 +36,8 @@ internal sealed class ReplicaHealth
         var (read, commit) = (await reading, await committing);
         // A replica that can read has everything that is committed.
         var data = read is null ? null : await _data.RunAsync();
+        if (read is not null && Replica.Raft.Leader != NodeId.None)
+            read = Replica.Owner.WhyReadsWait ?? read;
         // A replica without data fails each read, even if it hears a leader.
         if (read is not null && Replica.Raft.IsBlank)
             read = Replica.Raft.Leader == NodeId.None ? NoData : "this node has no data";
