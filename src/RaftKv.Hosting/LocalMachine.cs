@@ -20,7 +20,11 @@ public sealed class LocalMachine : IDisposable
     private readonly LoopThread _loop;
     private readonly SocketNetwork _network;
     private readonly FileDisk _disk;
-    private readonly TaskCompletionSource _ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // It has no timer, and callers use its token after the end, so it is never disposed.
+#pragma warning disable CA2213
+    private readonly CancellationTokenSource _ended = new();
+#pragma warning restore CA2213
     private readonly Action<Exception> _failed;
     private Exception? _fault;
 
@@ -48,7 +52,7 @@ public sealed class LocalMachine : IDisposable
         var credentials = tls is null ? null : new TlsCredentials(tls, log, isNode: true);
         ServerTls = credentials is null ? null : () => credentials.CreateHandshake().ServerOptions();
         _failed = failed ?? ExceptionDispatchInfo.Throw;
-        _loop = new LoopThread(name, Fail) { Ended = () => _ended.TrySetResult() };
+        _loop = new LoopThread(name, Fail) { Ended = _ended.Cancel };
         _network = new SocketNetwork(_loop, log, credentials: credentials);
         try
         {
@@ -114,21 +118,19 @@ public sealed class LocalMachine : IDisposable
     {
         ArgumentNullException.ThrowIfNull(action);
         var done = new TaskCompletionSource<TResult>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var abandonment = _ended.Token.UnsafeRegister(_ => done.TrySetException(Stopped()), null);
         _loop.Post(_ => Begin(), null);
-        await Task.WhenAny(done.Task, _ended.Task).ConfigureAwait(false);
-        if (!done.Task.IsCompleted)
-            throw new ObjectDisposedException("The machine's loop has stopped, so the outcome is unknown.", _fault);
         return await done.Task.ConfigureAwait(false);
 
         async void Begin()
         {
             try
             {
-                done.SetResult(await action(Platform));
+                done.TrySetResult(await action(Platform));
             }
             catch (Exception failure)
             {
-                done.SetException(failure);
+                done.TrySetException(failure);
             }
         }
     }
@@ -142,11 +144,14 @@ public sealed class LocalMachine : IDisposable
         _disk.Dispose();
     }
 
+    private ObjectDisposedException Stopped() =>
+        new("The machine's loop has stopped, so the outcome is unknown.", _fault);
+
     private void Fail(Exception fault)
     {
         _fault = fault;
         // The handler may wait for the callers.
-        _ended.TrySetResult();
+        _ended.Cancel();
         _failed(fault);
     }
 }

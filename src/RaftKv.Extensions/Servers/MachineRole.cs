@@ -36,6 +36,12 @@ internal sealed class MachineRole<TResult>(
         return _node;
     }
 
+    /// <summary>
+    /// Commands reach the leader only through its program. Its web server takes no new ones from now on, but may wait
+    /// long for the running ones.
+    /// </summary>
+    public override Task LeaveAsync(NodePlatform platform) => _node!.HandOverAsync();
+
     public override Task ReleaseAsync(NodePlatform platform)
     {
         // The node may still be starting. After a fault in one group, the others still run.

@@ -19,6 +19,8 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
     /// <summary>A stop takes up to two election time-outs, unless a command holds up the loop.</summary>
     private const int TimeoutsToStop = 10;
 
+    private const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing;
+
     private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private HostedNode? _host;
     private HealthProbe? _health;
@@ -62,7 +64,12 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    /// <summary>Ignores a failure, because <see cref="StoppedAsync"/> hands over again, and reports a fault.</summary>
+    public async Task StoppingAsync(CancellationToken cancellationToken)
+    {
+        if (_node is not null && !_fault.Task.IsCompleted)
+            await OnLoopAsync(Role.LeaveAsync).WaitAsync(StopTimeout, cancellationToken).ConfigureAwait(Quietly);
+    }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -218,7 +225,6 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
             await Role.ReleaseAsync(platform);
             return true;
         });
-        const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing;
         await ((Task)releasing).WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(Quietly);
         await ((Task)releasing).WaitAsync(cancellationToken).ConfigureAwait(Quietly);
         if (releasing.IsCompleted)

@@ -93,6 +93,7 @@ internal sealed class ServerHostOptions
         if (section[nameof(Start)] is { Length: > 0 } start && EnumSetting.Parse(typeof(ServerStart), start) is null)
             throw new InvalidOperationException(
                 $"Start must be one of {string.Join(", ", Enum.GetNames<ServerStart>())}, but is '{start}'.");
+        RequireKnownKeys(section);
         var options = new ServerHostOptions();
         section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
         options.RestoreDefaults(section);
@@ -169,6 +170,17 @@ internal sealed class ServerHostOptions
             server = server with { Replica = WithLogLimit(server.Replica, (long)MaxLogMegabytes << 20) };
         server.Validate();
         return server;
+    }
+
+    private static void RequireKnownKeys(IConfiguration section)
+    {
+        string[] known = [.. typeof(ServerHostOptions).GetProperties().Select(option => option.Name).Order()];
+        foreach (var setting in section.GetChildren())
+        {
+            if (!known.Contains(setting.Key, StringComparer.OrdinalIgnoreCase))
+                throw new InvalidOperationException(
+                    $"'{setting.Path}' is no setting of a server. The settings are {string.Join(", ", known)}.");
+        }
     }
 
     private static ReplicaOptions WithLogLimit(ReplicaOptions replica, long bytes) => replica with

@@ -46,6 +46,9 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
     /// <summary>Opens further ports. By then, the cluster would notice the loss of this node's data.</summary>
     public virtual Task OpenAsync(HostedNode host, NodePlatform platform) => Task.CompletedTask;
 
+    /// <summary>Prepares the stop, while the host's other services still run.</summary>
+    public virtual Task LeaveAsync(NodePlatform platform) => Task.CompletedTask;
+
     /// <summary>Ends the role's clients, before the node stops.</summary>
     public virtual Task CloseAsync(bool hasFailed) => Task.CompletedTask;
 

@@ -69,6 +69,58 @@ public sealed class MachineHostTests : IDisposable
     }
 
     [Fact]
+    public async Task A_leader_hands_over_before_the_other_services_of_its_host_have_stopped()
+    {
+        var slow = new SlowStop();
+        var leader = await _rig.StartAsync(services => services
+            .AddAsyncStateMachine(_rig.Section(1, members: 2, "Start=Init"), (_, _) => Create())
+            .AddHostedService(_ => slow));
+        var follower = await StartAsync(2, members: 2, groups: 1, "Start=Init");
+        await AddAsync([leader, follower], _first, 1);
+        await HostRig.RunAsync("client", "transfer", "1", "--endpoints", _rig.AddressOf(1));
+        await GroupsOf(leader).WaitForLeadershipAsync(_first);
+
+        var stop = leader.StopAsync();
+
+        await Eventually.HoldsAsync("the other server leads", () => GroupsOf(follower).IsLeader(_first));
+        Assert.Equal(3, await AddAsync([follower], _first, 2));
+        slow.End.SetResult();
+        await stop;
+    }
+
+    [Fact]
+    public async Task The_health_check_names_a_slow_call_that_holds_up_commands()
+    {
+        var host = await StartAsync(1, members: 1, groups: 1, "Start=Init");
+        await AddAsync([host], _first, 1);
+        using var gate = new ManualResetEventSlim();
+        _machines[0].Gate = gate;
+        var query = GroupsOf(host).QueryAsync(_first, default);
+        await Eventually.HoldsAsync("the query runs", () => _machines[0].IsBlocked);
+        var command = AddAsync([host], _first, 1);
+
+        var checks = host.Services.GetRequiredService<HealthCheckService>();
+        var report = await Eventually.AnswerAsync(
+            () => checks.CheckHealthAsync(), each => each.Status == HealthStatus.Unhealthy);
+
+        Assert.Contains("a slow command or query", report.Entries["Raft"].Description, StringComparison.Ordinal);
+        gate.Set();
+        await Task.WhenAll(query, command);
+        await HostRig.UntilHealthyAsync(host);
+    }
+
+    [Fact]
+    public void A_misspelt_setting_is_refused_with_the_right_names()
+    {
+        var section = _rig.Section(1, members: 1, "DataDir=data");
+
+        var refusal = Assert.Throws<InvalidOperationException>(
+            () => new ServiceCollection().AddStateMachine(section, (_, _) => new Divider()));
+
+        Assert.Matches("'Raft:DataDir' is no setting .* DataDirectory", refusal.Message);
+    }
+
+    [Fact]
     public async Task The_backups_of_all_groups_restore_with_the_commands_of_the_manual()
     {
         using (var host = await StartAsync(1, members: 1, groups: 2, "Start=Auto"))
@@ -272,6 +324,16 @@ public sealed class MachineHostTests : IDisposable
             _sum = new BinaryReader(snapshot).ReadInt64();
 
         public void Dispose() => IsDisposed = true;
+    }
+
+    /// <summary>Stops late, as a web server with a long request does.</summary>
+    private sealed class SlowStop : IHostedService
+    {
+        public TaskCompletionSource End { get; } = new();
+
+        public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StopAsync(CancellationToken cancellationToken) => End.Task;
     }
 
     private sealed class Divider : IStateMachine<long>
