@@ -18,6 +18,9 @@ public interface IScratchFile : IDisposable
     /// <exception cref="IOException">The disk has failed or is full.</exception>
     void Write(long offset, ReadOnlySpan<byte> data);
 
+    /// <summary>Like <see cref="Write"/>, but it may also overwrite the rest of an extent that begins there.</summary>
+    internal void WriteExtent(long offset, ReadOnlySpan<byte> data, long extentBytes) => Write(offset, data);
+
     /// <summary>Gives the space of bytes back that nobody will read, if the file system can. It never fails.</summary>
     void Discard(long offset, long length)
     {

@@ -10,7 +10,11 @@ namespace RaftKv.Hosting.Disk;
 /// </summary>
 internal sealed class ScratchFile(string path, TaskScheduler? freeing = null) : IScratchFile
 {
+    /// <summary>The block of common file systems.</summary>
+    private const int BlockBytes = 4096;
+
     private readonly FileStream _file = PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose);
+    private readonly WriteBehind? _behind = UnixFile.CanWriteBack ? new(path, UnixFile.WriteBack) : null;
 
     private SafeFileHandle Handle => _file.SafeFileHandle;
 
@@ -28,13 +32,42 @@ internal sealed class ScratchFile(string path, TaskScheduler? freeing = null) : 
     }
 
     /// <inheritdoc/>
-    public void Write(long offset, ReadOnlySpan<byte> data) => RandomAccess.Write(Handle, data, offset);
+    public void Write(long offset, ReadOnlySpan<byte> data)
+    {
+        RandomAccess.Write(Handle, data, offset);
+        _behind?.Note(offset, data.Length);
+    }
+
+    /// <summary>
+    /// Fills the last block with zeros if the extent owns it. To change a part of a block that is not in its memory,
+    /// the system reads the block first, and the loop would wait for the disk.
+    /// </summary>
+    void IScratchFile.WriteExtent(long offset, ReadOnlySpan<byte> data, long extentBytes)
+    {
+        var restBytes = data.Length % BlockBytes;
+        if (restBytes == 0 || offset % BlockBytes != 0 || extentBytes % BlockBytes != 0)
+        {
+            Write(offset, data);
+            return;
+        }
+
+        var wholeBytes = data.Length - restBytes;
+        Span<byte> last = stackalloc byte[BlockBytes];
+        data[wholeBytes..].CopyTo(last);
+        last[restBytes..].Clear();
+        Write(offset, data[..wholeBytes]);
+        Write(offset + wholeBytes, last);
+    }
 
     /// <inheritdoc/>
     public void Discard(long offset, long length) => UnixFile.PunchHole(Handle, offset, length);
 
     /// <inheritdoc/>
-    public void Dispose() => _ = LargeFile.Delete(path, _file.Dispose, freeing ?? TaskScheduler.Default);
+    public void Dispose()
+    {
+        _behind?.Stop();
+        _ = LargeFile.Delete(path, _file.Dispose, freeing ?? TaskScheduler.Default);
+    }
 
     /// <inheritdoc/>
     public override string ToString() => path;

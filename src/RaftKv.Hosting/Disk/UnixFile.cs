@@ -20,12 +20,16 @@ internal static partial class UnixFile
     private const int FullSyncOnMac = 51;
     private const int ExclusiveWithoutWaiting = 2 | 4;
     private const int PunchHoleAndKeepSize = 2 | 1;
+    private const int WaitWriteAndWait = 1 | 2 | 4;
     private const int CloseOnExecOnLinux = 0x80000;
     private const int CloseOnExecOnMac = 0x1000000;
     private const int WorkingDirectory = -100;
     private const uint WithInode = 0x100;
 
     /// <summary>The flags for reading. A child that inherited a file would keep it after its deletion.</summary>
+    /// <summary>Whether this system has <see cref="WriteBack"/>.</summary>
+    public static bool CanWriteBack => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
+
     private static int ReadOnly => OperatingSystem.IsMacOS() ? CloseOnExecOnMac : CloseOnExecOnLinux;
 
     /// <summary>Makes the content and the length of a file durable.</summary>
@@ -114,6 +118,10 @@ internal static partial class UnixFile
             ? (status.Device, status.Inode)
             : null;
 
+    /// <summary>Writes the changed pages of a range to the disk. It makes nothing durable, and ignores errors.</summary>
+    public static void WriteBack(SafeFileHandle file, long offset, long length) =>
+        _ = SyncRange(file, offset, length, WaitWriteAndWait);
+
     /// <summary>Frees the blocks of a part of a file. Where that is impossible, they stay.</summary>
     public static void PunchHole(SafeFileHandle file, long offset, long length)
     {
@@ -144,6 +152,9 @@ internal static partial class UnixFile
 
     [LibraryImport("libc", EntryPoint = "fallocate")]
     private static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
+
+    [LibraryImport("libc", EntryPoint = "sync_file_range")]
+    private static partial int SyncRange(SafeFileHandle file, long offset, long length, uint flags);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int DataSync(SafeFileHandle file);

@@ -40,6 +40,7 @@ internal static class DataKind
             ? throw new ForeignStorageException(directory, $"its log has no commands of a store. {Advice}")
             : Task.CompletedTask;
 
+    /// <summary>A user's machine may be built on <see cref="KvStateMachine"/>, but then has no history.</summary>
     private static async Task<bool> IsOfStoreAsync(SnapshotFile snapshot)
     {
         var store = new KvSnapshotRestore(new KvOptions(), reservedBytes: 0, replace: _ => { });
@@ -50,11 +51,11 @@ internal static class DataKind
             {
                 restore.Read((await snapshot.ReadAsync(restore.BytesRead)).Span);
                 if (store.AcceptedBytes >= ConvincingBytes)
-                    return true;
+                    return store.HasHistory;
             }
 
             restore.Complete();
-            return true;
+            return store.HasHistory;
         }
         catch (InvalidDataException)
         {

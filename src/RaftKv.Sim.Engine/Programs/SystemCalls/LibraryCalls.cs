@@ -34,6 +34,9 @@ internal static unsafe class LibraryCalls
     public static int libc_fallocate(nint descriptor, int mode, long offset, long length) =>
         SystemError.Set(SystemError.InvalidArgument);
 
+    /// <summary>It promises nothing about a crash, so it has no effect here.</summary>
+    public static int libc_sync_file_range(nint descriptor, long offset, long length, uint flags) => 0;
+
     public static int libc_umask(int mask) => 0;
 
     public static int libc_eventfd(uint initial, int flags) => ProgramProcess.Current.Polls.CreateEvent();

@@ -17,6 +17,9 @@ internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, A
     /// <summary>The bytes of the complete blocks so far.</summary>
     public long AcceptedBytes { get; private set; }
 
+    /// <summary>Whether the state keeps history. The first block says it.</summary>
+    public bool HasHistory => _reader.State.HasHistory;
+
     /// <summary>Frees the memory and the scratch file of a restore that will not be completed.</summary>
     public void Abandon() => _reader.State.Close();
 

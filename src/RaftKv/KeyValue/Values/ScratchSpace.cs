@@ -50,8 +50,9 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
         try
         {
             _file ??= memory.CreateFile();
-            _writtenEnd = Math.Max(_writtenEnd, extent + (1 << OrderOf(bytes.Length)));
-            _file.Write((long)extent << UnitBits, bytes);
+            var units = 1 << OrderOf(bytes.Length);
+            _writtenEnd = Math.Max(_writtenEnd, extent + units);
+            _file.WriteExtent((long)extent << UnitBits, bytes, (long)units << UnitBits);
         }
         catch (IOException)
         {
