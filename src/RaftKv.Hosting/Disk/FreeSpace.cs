@@ -12,6 +12,7 @@ internal sealed class FreeSpace(string directory)
     private const int InternalPart = 40;
 
     private const string UserMap = "/proc/self/uid_map";
+    private const string Mounts = "/proc/self/mounts";
 
     /// <summary>Is set to 1 for a file system that grows on demand, and reports less space than it can give.</summary>
     public const string IgnoreVariable = "RAFTKV_IGNORE_FREE_SPACE";
@@ -31,6 +32,25 @@ internal sealed class FreeSpace(string directory)
         return available + Math.Max(0, reserved - internalBytes);
     }
 
+    /// <summary>Whether the file system of a path keeps its reserve for another user than root.</summary>
+    /// <param name="mounts">The lines of <c>/proc/self/mounts</c>. A later mount hides an earlier one.</param>
+    /// <param name="path">The full path.</param>
+    public static bool IsReserveOfOtherUser(IEnumerable<string> mounts, string path)
+    {
+        var options = "";
+        foreach (var line in mounts)
+        {
+            if (line.Split(' ') is not [_, var escaped, _, var ofMount, ..])
+                continue;
+            var point = escaped.Replace(@"\040", " ", StringComparison.Ordinal).TrimEnd('/');
+            if ($"{path}/".StartsWith($"{point}/", StringComparison.Ordinal))
+                options = ofMount;
+        }
+
+        return options.Split(',').Any(
+            option => option.StartsWith("resuid=", StringComparison.Ordinal) && option != "resuid=0");
+    }
+
     public long Measure()
     {
         if (_isIgnored)
@@ -41,7 +61,7 @@ internal sealed class FreeSpace(string directory)
             var available = drive.AvailableFreeSpace;
             var reserved = drive.TotalFreeSpace - available;
             if (reserved > 0)
-                _mayUseReserve ??= IsRootOfMachine() && HasReserveForRoot(drive.DriveFormat);
+                _mayUseReserve ??= IsRootOfMachine() && HasReserveForRoot(drive.DriveFormat) && !IsReserveTaken();
             return UsableBytes(drive.TotalSize, available, _mayUseReserve == true ? reserved : 0);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
@@ -64,4 +84,7 @@ internal sealed class FreeSpace(string directory)
         return !File.Exists(UserMap)
             || File.ReadAllText(UserMap).Split(' ', StringSplitOptions.RemoveEmptyEntries) is ["0", "0", ..];
     }
+
+    private bool IsReserveTaken() =>
+        File.Exists(Mounts) && IsReserveOfOtherUser(File.ReadLines(Mounts), Path.GetFullPath(directory));
 }

@@ -17,6 +17,22 @@ public sealed class FreeSpaceTests
     public void The_reserve_of_root_counts_without_what_ext4_keeps(long available, long reserved, long usable) =>
         Assert.Equal(usable * MiB, FreeSpace.UsableBytes(2000 * MiB, available * MiB, reserved * MiB));
 
+    [Theory]
+    [InlineData("/var/lib/raftkv", true)]
+    [InlineData("/my data", false)]
+    [InlineData("/my data/1", false)]
+    [InlineData("/my database", true)]
+    public void The_mount_of_a_directory_says_whose_the_reserve_is(string directory, bool isOfOtherUser)
+    {
+        string[] mounts =
+        [
+            "/dev/vda / ext4 rw,relatime,resuid=65534,resgid=65534 0 0",
+            @"/dev/vdb /my\040data ext4 rw,relatime 0 0",
+        ];
+
+        Assert.Equal(isOfOtherUser, FreeSpace.IsReserveOfOtherUser(mounts, directory));
+    }
+
     [LinuxFact]
     public void A_file_system_without_a_size_is_not_full() =>
         Assert.Equal(FreeSpace.Unknown, new FreeSpace("/proc").Measure());
