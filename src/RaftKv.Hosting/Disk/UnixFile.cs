@@ -26,10 +26,10 @@ internal static partial class UnixFile
     private const int WorkingDirectory = -100;
     private const uint WithInode = 0x100;
 
-    /// <summary>The flags for reading. A child that inherited a file would keep it after its deletion.</summary>
     /// <summary>Whether this system has <see cref="WriteBack"/>.</summary>
     public static bool CanWriteBack => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
 
+    /// <summary>The flags for reading. A child that inherited a file would keep it after its deletion.</summary>
     private static int ReadOnly => OperatingSystem.IsMacOS() ? CloseOnExecOnMac : CloseOnExecOnLinux;
 
     /// <summary>Makes the content and the length of a file durable.</summary>
@@ -118,7 +118,7 @@ internal static partial class UnixFile
             ? (status.Device, status.Inode)
             : null;
 
-    /// <summary>Writes the changed pages of a range to the disk. It makes nothing durable, and ignores errors.</summary>
+    /// <summary>Writes the changed pages of a range. It makes nothing durable, and ignores errors.</summary>
     public static void WriteBack(SafeFileHandle file, long offset, long length) =>
         _ = SyncRange(file, offset, length, WaitWriteAndWait);
 

@@ -13,33 +13,39 @@ internal sealed class WriteBehind(string path, Action<SafeFileHandle, long, long
     /// <summary>A flush of the log waits for about this much.</summary>
     public const int PartBytes = 4 << 20;
 
+    // The numbers of the parts that were written since the last pass began.
+    private HashSet<long> _changed = [];
     private long _unsentBytes;
-    private long _length;
     private volatile bool _isStopped;
 
-    /// <summary>The pass through the file that runs, or the last one.</summary>
+    /// <summary>The pass through the changed parts that runs, or the last one.</summary>
     public Task Pass { get; private set; } = Task.CompletedTask;
 
     /// <summary>Counts a write, and begins a pass if one is due. It never waits.</summary>
     public void Note(long offset, int bytes)
     {
-        _length = Math.Max(_length, offset + bytes);
+        for (var part = offset / PartBytes; part * PartBytes < offset + bytes; part++)
+            _changed.Add(part);
         _unsentBytes += bytes;
         if (_unsentBytes < PartBytes || !Pass.IsCompleted)
             return;
         _unsentBytes = 0;
-        var length = _length;
-        Pass = Task.Run(() => Send(length));
+        var parts = _changed;
+        _changed = [];
+        Pass = Task.Factory.StartNew(
+            () => Send(parts), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
     /// <summary>Ends the pass after its current part.</summary>
     public void Stop() => _isStopped = true;
 
-    private void Send(long length)
+    private void Send(HashSet<long> parts)
     {
         // A handle of its own lets the owner close and delete the file at any time.
         using var file = UnixFile.TryOpen(path);
-        for (var offset = 0L; file is not null && offset < length && !_isStopped; offset += PartBytes)
-            writeBack(file, offset, PartBytes);
+        if (file is null)
+            return;
+        foreach (var part in parts.Order().TakeWhile(_ => !_isStopped))
+            writeBack(file, part * PartBytes, PartBytes);
     }
 }
