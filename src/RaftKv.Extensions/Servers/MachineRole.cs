@@ -22,8 +22,14 @@ internal sealed class MachineRole<TResult>(
     /// <summary>A recovery releases its own machines. It must never save one that is disposed.</summary>
     public override bool NeedsRelease => Options.Start != ServerStart.RecoverWithDataLoss;
 
+    /// <summary>
+    /// Commands reach the leader only through its program. Its web server takes no new ones from now on, but may wait
+    /// long for the running ones.
+    /// </summary>
+    public override Func<Task>? Leave => _node is null ? null : _node.HandOverAsync;
+
     public override Task RecoverAsync(ServerRecovery recovery, NodePlatform platform) =>
-        recovery.RecoverGroupsAsync(machines);
+        recovery.RecoverGroupsAsync(machines, Options.DataDirectory);
 
     public override StoreNodeOptions Complete(StoreNodeOptions node, NodePlatform platform) =>
         node with { MachineGroups = groups.Count };
@@ -35,12 +41,6 @@ internal sealed class MachineRole<TResult>(
         groups.Attach(host.Machine, _node.Replicas);
         return _node;
     }
-
-    /// <summary>
-    /// Commands reach the leader only through its program. Its web server takes no new ones from now on, but may wait
-    /// long for the running ones.
-    /// </summary>
-    public override Task LeaveAsync(NodePlatform platform) => _node!.HandOverAsync();
 
     public override Task ReleaseAsync(NodePlatform platform)
     {

@@ -67,8 +67,8 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
     /// <summary>Ignores a failure, because <see cref="StoppedAsync"/> hands over again, and reports a fault.</summary>
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
-        if (_node is not null && !_fault.Task.IsCompleted)
-            await OnLoopAsync(Role.LeaveAsync).WaitAsync(StopTimeout, cancellationToken).ConfigureAwait(Quietly);
+        if (_node is not null && Role.Leave is { } leave && !_fault.Task.IsCompleted)
+            await OnLoopAsync(_ => leave()).WaitAsync(StopTimeout, cancellationToken).ConfigureAwait(Quietly);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;

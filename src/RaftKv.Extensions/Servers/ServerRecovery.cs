@@ -50,11 +50,12 @@ internal sealed partial class ServerRecovery(KvServerOptions server, NodePlatfor
     }
 
     /// <exception cref="IOException">The disk fails, or the data cannot be recovered.</exception>
-    public async Task RecoverGroupsAsync<TResult>(GroupMachines<TResult> machines)
+    public async Task RecoverGroupsAsync<TResult>(GroupMachines<TResult> machines, string directory)
     {
         var self = new Member(server.Replica.Raft.Id, server.Address, MemberRole.Voter);
         using var recovery = await ClusterRecovery.OpenAsync(
             server.ClusterId, self, server.Storage, platform.Disk, platform.Entropy);
+        recovery.RequireOwnData = data => DataKind.RequireNoStoreAsync(directory, data);
         foreach (var group in recovery.Groups.Order())
         {
             try

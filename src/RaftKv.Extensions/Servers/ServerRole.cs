@@ -21,6 +21,9 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
     /// <summary>Whether <see cref="ReleaseAsync"/> has anything to do.</summary>
     public virtual bool NeedsRelease => false;
 
+    /// <summary>Prepares the stop on the loop, while the host's other services still run. It may be absent.</summary>
+    public virtual Func<Task>? Leave => null;
+
     public ServerHostOptions Options { get; } = options;
 
     public KvServerOptions Server { get; } = server;
@@ -45,9 +48,6 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
 
     /// <summary>Opens further ports. By then, the cluster would notice the loss of this node's data.</summary>
     public virtual Task OpenAsync(HostedNode host, NodePlatform platform) => Task.CompletedTask;
-
-    /// <summary>Prepares the stop, while the host's other services still run.</summary>
-    public virtual Task LeaveAsync(NodePlatform platform) => Task.CompletedTask;
 
     /// <summary>Ends the role's clients, before the node stops.</summary>
     public virtual Task CloseAsync(bool hasFailed) => Task.CompletedTask;

@@ -27,7 +27,8 @@ internal static class DataKind
         var commands = data.State.Entries.Where(entry => entry.Kind == EntryKind.Command);
         if (!commands.All(StoreEvidence.IsReadable))
             return;
-        if (commands.Any() || (data.Persister.FullSnapshot is { } snapshot && await IsOfStoreAsync(snapshot)))
+        var snapshot = data.Persister.NewestFullSnapshot;
+        if (commands.Any() || (snapshot is not null && await IsOfStoreAsync(snapshot)))
             throw new ForeignStorageException(
                 directory,
                 "it has the data of a key-value store or a replicated class, and nothing has changed. Give the state "
@@ -40,16 +41,18 @@ internal static class DataKind
             ? throw new ForeignStorageException(directory, $"its log has no commands of a store. {Advice}")
             : Task.CompletedTask;
 
-    /// <summary>A user's machine may be built on <see cref="KvStateMachine"/>, but then has no history.</summary>
+    /// <summary>A user's machine may be built on <see cref="KvStateMachine"/>, and then seldom has history.</summary>
     private static async Task<bool> IsOfStoreAsync(SnapshotFile snapshot)
     {
         var store = new KvSnapshotRestore(new KvOptions(), reservedBytes: 0, replace: _ => { });
         var restore = new ReplicaRestore(store);
+        var wantedBytes = Math.Min(snapshot.StreamBytes - SnapshotHeader.ChecksumBytes, MostReadBytes);
         try
         {
-            while (restore.BytesRead < Math.Min(snapshot.StreamBytes, MostReadBytes))
+            while (restore.BytesRead < wantedBytes)
             {
-                restore.Read((await snapshot.ReadAsync(restore.BytesRead)).Span);
+                var chunk = await snapshot.ReadAsync(restore.BytesRead);
+                restore.Read(chunk.Span[..(int)Math.Min(chunk.Length, wantedBytes - restore.BytesRead)]);
                 if (store.AcceptedBytes >= ConvincingBytes)
                     return store.HasHistory;
             }

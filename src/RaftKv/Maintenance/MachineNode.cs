@@ -60,7 +60,7 @@ internal sealed class MachineNode<TResult> : IMemberNode
         }
     }
 
-    /// <summary>Gives the lead of all groups away, and asks the other nodes not to give any back.</summary>
+    /// <summary>Gives the lead of all groups away, and keeps the spreading of leaders from returning it.</summary>
     public async Task HandOverAsync()
     {
         Node.IsLeaving = true;

@@ -2,6 +2,7 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
 using RaftKv.Server;
@@ -107,6 +108,28 @@ public sealed class MachineHostTests : IDisposable
         gate.Set();
         await Task.WhenAll(query, command);
         await HostRig.UntilHealthyAsync(host);
+    }
+
+    [Theory]
+    [InlineData("Serve")]
+    [InlineData("RecoverWithDataLoss")]
+    public async Task The_restored_backup_of_a_store_is_refused(string start)
+    {
+        var section = _rig.Section(1, members: 1, "Start=Init");
+        using (var store = await _rig.StartAsync(services => services.AddRaftKvServer(section)))
+        {
+            await store.Services.GetRequiredService<Clerk>().PutAsync("key", "value");
+            await HostRig.RunAsync("snapshot", "save", FileOf("store"), "--endpoints", _rig.AddressOf(1));
+        }
+
+        await HostRig.RunAsync(
+            "snapshot", "restore", FileOf("store"), "--id", "1", "--member", $"1={_rig.AddressOf(1)}",
+            "--data-directory", FileOf("restored"));
+
+        var refusal = await Assert.ThrowsAnyAsync<IOException>(
+            () => StartAsync(1, members: 1, groups: 1, $"Start={start}", $"DataDirectory={FileOf("restored")}"));
+
+        Assert.Contains("the data of a key-value store", refusal.Message, StringComparison.Ordinal);
     }
 
     [Fact]

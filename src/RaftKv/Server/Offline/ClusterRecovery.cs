@@ -35,6 +35,9 @@ public sealed class ClusterRecovery : IDisposable
     /// <summary>The commands that were left out so far.</summary>
     internal List<UnreadableEntry> Unreadable { get; } = [];
 
+    /// <summary>Throws if the data of a group belongs to another kind of state machine.</summary>
+    internal Func<Recovered, Task> RequireOwnData { get; set; } = static _ => Task.CompletedTask;
+
     /// <summary>Opens the data of a stopped node.</summary>
     /// <param name="clusterId">The cluster's name. It does not change.</param>
     /// <param name="self">The node and its new address.</param>
@@ -62,6 +65,7 @@ public sealed class ClusterRecovery : IDisposable
         var stored = await _storage.OpenGroupAsync(group, FirstStart.Refused);
         var (persister, state) = stored;
         _recovered.Add(persister);
+        await RequireOwnData(stored);
         var members = await StoredMembers.ReadAsync(stored, machine.WhyUnreadable);
         var (_, last, old) = members;
         if (old.Members.Count == 0)

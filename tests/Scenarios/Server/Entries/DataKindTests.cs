@@ -88,7 +88,12 @@ public sealed class DataKindTests
         {
             lab.Configure = options => options with
             {
-                Replica = options.Replica with { SnapshotEveryEntries = 1, SnapshotLogPercent = 0 },
+                Replica = options.Replica with
+                {
+                    SnapshotEveryEntries = 1,
+                    SnapshotLogPercent = 0,
+                    TrailingEntries = 0,
+                },
             };
         }
 
@@ -101,6 +106,7 @@ public sealed class DataKindTests
 
         var raft = lab[1].Raft;
         Assert.Equal(hasSnapshot ? raft.LastIndex : LogIndex.Zero, raft.Snapshot.Index);
+        Assert.Equal(raft.Snapshot.Index, raft.Log.BaseIndex);
         lab.Stop();
         return lab;
     }

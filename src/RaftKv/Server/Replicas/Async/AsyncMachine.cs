@@ -38,7 +38,7 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
     public bool IsWorkerBusy => _apply is { IsCompleted: false };
 
     public string? WhyReadsWait =>
-        IsWorkerBusy ? "a slow command or query of the state machine holds up the committed commands" : null;
+        IsWorkerBusy ? "the state machine still catches up, or a slow command or query holds it up" : null;
 
     /// <summary>Makes a restore wait until the stream of the last cut is no longer read.</summary>
     public bool HoldsOneState => true;
