@@ -2,7 +2,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Rigs;
-using RaftKv.Server;
 using RaftKv.Sim.Clients;
 using RaftKv.Storage;
 using Xunit;
