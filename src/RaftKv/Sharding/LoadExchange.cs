@@ -137,7 +137,7 @@ internal sealed class LoadExchange : IRpcService
     private async Task AskOlderNodeAsync(ShardNode node)
     {
         if (await _calls.AskStatusAsync(node, _route.Group, CancellationToken.None) is { NodeMemoryBytes: > 0 } status)
-            Loads.Node(node.Id).Room = new NodeRoom(status.MaxStoreBytes, status.NodeMemoryBytes);
+            Loads.Node(node.Id).TakeOwnLimits(new NodeRoom(status.MaxStoreBytes, status.NodeMemoryBytes));
     }
 
     private byte[] EncodeReport()
@@ -150,7 +150,8 @@ internal sealed class LoadExchange : IRpcService
     /// <returns>The shards whose states it has.</returns>
     private List<ShardAccount> MeasureShards()
     {
-        Loads.Node(OwnId).Room = new NodeRoom(_host.Options.KeyValue.Limits.MaxStoreBytes, Node.Memory.LimitBytes);
+        var room = new NodeRoom(_host.Options.KeyValue.Limits.MaxStoreBytes, Node.Memory.LimitBytes);
+        Loads.Node(OwnId).TakeOwnLimits(room);
         List<ShardAccount> measured = [];
         foreach (var server in _host.Shards)
         {

@@ -13,20 +13,27 @@ internal static class LoadReports
         foreach (var node in loads.Nodes)
         {
             if (node.Room is { } room)
-                limits.Add(new NodeLimits(node.Id, room.QuotaBytes, room.HeapBytes));
+                limits.Add(new NodeLimits(node.Id, room.QuotaBytes, room.HeapBytes, node.IsFirstHand));
         }
 
         return new LoadReport(limits, [.. shards.Select(shard => Describe(shard.Number, shard.Figures))]);
     }
 
-    /// <summary>Takes a report. Only a node's own word replaces limits that are known.</summary>
+    /// <summary>The report that the controller stores. Whoever reads it later cannot tell how old it is.</summary>
+    public static LoadReport CreateStored(ShardLoads loads) =>
+        new([.. Create(loads, shards: []).Limits.Select(limits => limits with { IsFirstHand = false })], []);
+
+    /// <summary>Takes a report.</summary>
     public static void Learn(LoadReport report, ShardLoads loads)
     {
         foreach (var limits in report.Limits)
         {
             var node = loads.Node(limits.Node);
-            if (node.Room is null || limits.Node == report.Node)
-                node.Room = new NodeRoom(limits.QuotaBytes, limits.HeapBytes);
+            var room = new NodeRoom(limits.QuotaBytes, limits.HeapBytes);
+            if (limits.Node == report.Node)
+                node.TakeOwnLimits(room);
+            else
+                node.TakeRelayedLimits(room, limits.IsFirstHand);
         }
 
         foreach (var shard in report.Shards)

@@ -32,7 +32,7 @@ internal sealed class StoredLimits(
         if (raft.Role != Role.Leader || !loads.Nodes.Any(node => node.Room is { HasLimit: true }))
             return;
         var stored = ReadBytes();
-        var known = LoadReports.Create(loads, shards: []).Encode();
+        var known = LoadReports.CreateStored(loads).Encode();
         if (stored is not { } bytes || !bytes.Span.SequenceEqual(known))
             _storing.Start(_ => SwapAsync(stored, known));
     }

@@ -49,14 +49,19 @@ internal sealed record LoadReport(IReadOnlyList<NodeLimits> Limits, IReadOnlyLis
     private static long SizeOf(long bytes) => Math.Clamp(bytes, 0, MostBytes);
 
     private static NodeLimits Read(Protocol.NodeLimits limits) =>
-        new(limits.Node, SizeOf(limits.QuotaBytes), SizeOf(limits.HeapBytes));
+        new(limits.Node, SizeOf(limits.QuotaBytes), SizeOf(limits.HeapBytes), limits.IsFirstHand);
 
     private static ShardLoad Read(Protocol.ShardLoad shard) => new(
         shard.Shard, new LogIndex(shard.Applied), SizeOf(shard.QuotaBytes), SizeOf(shard.HeapBytes),
         SizeOf(shard.HistoryBytes), SizeOf(shard.IndexBytes), [.. shard.Members]);
 
-    private static Protocol.NodeLimits ToProtocol(NodeLimits limits) =>
-        new() { Node = limits.Node, QuotaBytes = limits.QuotaBytes, HeapBytes = limits.HeapBytes };
+    private static Protocol.NodeLimits ToProtocol(NodeLimits limits) => new()
+    {
+        Node = limits.Node,
+        QuotaBytes = limits.QuotaBytes,
+        HeapBytes = limits.HeapBytes,
+        IsFirstHand = limits.IsFirstHand,
+    };
 
     private static Protocol.ShardLoad ToProtocol(ShardLoad shard) => new()
     {
@@ -70,8 +75,12 @@ internal sealed record LoadReport(IReadOnlyList<NodeLimits> Limits, IReadOnlyLis
     };
 }
 
-/// <summary>The quota and the heap of a node in a <see cref="LoadReport"/>; 0: no limit.</summary>
-internal readonly record struct NodeLimits(int Node, long QuotaBytes, long HeapBytes);
+/// <summary>The limits of a node in a <see cref="LoadReport"/>.</summary>
+/// <param name="Node">The id of the node.</param>
+/// <param name="QuotaBytes">Its quota; 0: none.</param>
+/// <param name="HeapBytes">Its heap; 0: no limit.</param>
+/// <param name="IsFirstHand">Whether the sender has them from that node itself.</param>
+internal readonly record struct NodeLimits(int Node, long QuotaBytes, long HeapBytes, bool IsFirstHand = false);
 
 /// <summary>A replica in a <see cref="LoadReport"/>. <c>shards.proto</c> explains the figures.</summary>
 internal readonly record struct ShardLoad(

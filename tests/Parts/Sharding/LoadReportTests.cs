@@ -39,11 +39,34 @@ public sealed class LoadReportTests
     public void A_lagging_replica_and_hearsay_replace_nothing()
     {
         var loads = new ShardLoads();
+        var hearsay = new NodeLimits(2, 50, 0, IsFirstHand: true);
 
         LoadReports.Learn(new LoadReport([new(2, 100, 0)], [Replica(1, applied: 9, bytes: 30, 2)]) { Node = 2 }, loads);
-        LoadReports.Learn(new LoadReport([new(2, 50, 0)], [Replica(1, applied: 8, bytes: 90, 2)]) { Node = 3 }, loads);
+        LoadReports.Learn(new LoadReport([hearsay], [Replica(1, applied: 8, bytes: 90, 2)]) { Node = 3 }, loads);
 
         Assert.Equal(70, loads.Shard(1).Free(holdsTwoStates: false).QuotaBytes);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_restarted_node_prefers_a_raised_quota_that_a_peer_has_heard_to_the_stored_one(bool readsStoreFirst)
+    {
+        var stored = LoadReports.CreateStored(HavingHeard(node: 2, quotaBytes: 100));
+        var relayed = LoadReports.Create(HavingHeard(node: 2, quotaBytes: 900), []) with { Node = 3 };
+        var loads = new ShardLoads();
+
+        foreach (var report in readsStoreFirst ? new[] { stored, relayed } : [relayed, stored])
+            LoadReports.Learn(LoadReport.Decode(report.Encode())!, loads);
+
+        Assert.Equal(900, loads.Node(2).Room?.QuotaBytes);
+    }
+
+    private static ShardLoads HavingHeard(int node, long quotaBytes)
+    {
+        var loads = new ShardLoads();
+        LoadReports.Learn(new LoadReport([new(node, quotaBytes, 0)], []) { Node = node }, loads);
+        return loads;
     }
 
     private static ShardLoad Replica(int shard, long applied, long bytes, int node) =>

@@ -53,11 +53,30 @@ internal sealed class NodeLoad(int id)
     public int Id => id;
 
     /// <summary>Its limits; <see langword="null"/>: they are unknown, and restrict nothing.</summary>
-    public NodeRoom? Room { get; set; }
+    public NodeRoom? Room { get; private set; }
+
+    /// <summary>Whether the node itself has reported its limits to this process.</summary>
+    public bool IsFirstHand { get; private set; }
 
     /// <summary>The sum of its shards.</summary>
     public StoreSize Size { get; set; }
 
     /// <summary>The growth of those shards that this node's leaders have not announced yet.</summary>
     public StoreSize Unannounced { get; set; }
+
+    /// <summary>Takes the limits that the node itself has reported.</summary>
+    public void TakeOwnLimits(NodeRoom room)
+    {
+        Room = room;
+        IsFirstHand = true;
+    }
+
+    /// <summary>Takes limits from another node or the controller, unless the known ones are more reliable.</summary>
+    /// <param name="room">The limits.</param>
+    /// <param name="isFirstHand">Whether the sender has them from the node itself. Others may be outdated.</param>
+    public void TakeRelayedLimits(NodeRoom room, bool isFirstHand)
+    {
+        if (Room is null || (isFirstHand && !IsFirstHand))
+            Room = room;
+    }
 }
