@@ -125,13 +125,28 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
 
     private void RequireConvergence(FillingClient client)
     {
-        // The operator enlarges a single small disk. Equal disks must need no help.
+        // The operator enlarges a single small disk. Disks of the manual's size must need no help.
         foreach (var machine in Cluster.Machines)
             machine.Size.FixedBytes = _disks.BytesOfMajority;
         var hasSettled = _world.RunUntil(Cluster.IsSettled, Waiting.Patience);
+        if (!hasSettled && _disks.AreAllSmall)
+        {
+            EnlargeDisksOnRequest();
+            hasSettled = _world.RunUntil(Cluster.IsSettled, Waiting.Patience);
+        }
+
         Require(hasSettled, $"after the deletions, {Cluster.Unsettled()}; {Cluster.DescribeFollowers()}");
         var keys = Cluster.Leaders.First().Server!.StateMachine.KeyCount;
         Require(keys == client.Keys.Count, $"the store has {keys} keys, but has acknowledged {client.Keys.Count}");
+    }
+
+    /// <summary>
+    /// A member must keep its old state until it has all of the leader's snapshot. A small disk may not hold both.
+    /// </summary>
+    private void EnlargeDisksOnRequest()
+    {
+        foreach (var machine in Cluster.Machines.Where(machine => machine.Server?.Replica.Disk.CannotReceive == true))
+            machine.Size.FixedBytes = ManualsDisks.WholeBytes;
     }
 
     private void Disarm()

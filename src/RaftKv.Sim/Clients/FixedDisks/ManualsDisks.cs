@@ -6,13 +6,14 @@ namespace RaftKv.Sim.Clients;
 /// <summary>The figures that an operator takes from the page on sizing. The product has none of them.</summary>
 internal sealed class ManualsDisks(SeedConfiguration configuration)
 {
+    /// <summary>The size that the manual asks for.</summary>
+    public const int WholeBytes = (3 * ((Keys * BytesPerKey) + HistoryBytes)) + LogBytes;
+
     /// <summary>The bytes that the quota counts for a key of 5 bytes.</summary>
     private const int BytesPerKey = 200 + 5 + ValueBytes;
 
     /// <summary>The manual's 200 MB for the log, in segments.</summary>
     private const int LogBytes = 12 * SegmentBytes;
-
-    private const int WholeBytes = (3 * ((Keys * BytesPerKey) + HistoryBytes)) + LogBytes;
 
     /// <summary>Such a disk has room for two copies of about four fifths of the keys.</summary>
     private const int SmallBytes = WholeBytes / 2;
@@ -25,7 +26,8 @@ internal sealed class ManualsDisks(SeedConfiguration configuration)
     /// <summary>The size that a majority of the disks has.</summary>
     public long BytesOfMajority => AreAllSmall ? SmallBytes : WholeBytes;
 
-    private bool AreAllSmall => _smallDisks >= configuration.Nodes;
+    /// <summary>Whether all disks are smaller than the manual asks.</summary>
+    public bool AreAllSmall => _smallDisks >= configuration.Nodes;
 
     /// <summary>The size of the disk of a founder, or of a later member.</summary>
     public long BytesOf(int id) => id <= _smallDisks ? SmallBytes : BytesOfMajority;

@@ -25,7 +25,7 @@ internal sealed class Census
     [
         // They follow the log and its files.
         "ConfigurationHistory", "OpenDisk", "SegmentList", "GroupLog._parts", "SnapshotFiles._files",
-        "GuardedDisk._files", "LoggedResults",
+        "GuardedDisk._files", "LoggedResults", "WriteAheadLog._lengths",
 
         // They follow the data.
         "ValueMemory", "ScratchSpace", "ClientSessions", "ClientSession", "Role", "HistoryRetention", "ChangedLeases",
