@@ -12,6 +12,9 @@ namespace RaftKv.Sim.Faults;
 internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     : RepeatingFaults(world, configuration.ClusterFaults.MembershipEvery, Lanes.Cluster.Administrator)
 {
+    /// <summary>Says whether the administrator leaves a voter its vote for now.</summary>
+    public Func<NodeId, bool> Spares { get; init; } = _ => false;
+
     public override void Start()
     {
         base.Start();
@@ -31,7 +34,8 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
         var changes = mayRemove && waiting is { } id && Swarm.Often(choose, "removes the waiting one")
             ? [new(MemberChangeKind.Remove, id)]
             : Draw(choose, raft.Id, raft.Configuration.Members);
-        if (changes.Count > 0 && SurvivesLostDisk(raft.Configuration, changes))
+        var takesSparedVote = changes.Exists(change => raft.Configuration.IsVoter(change.Id) && Spares(change.Id));
+        if (changes.Count > 0 && !takesSparedVote && SurvivesLostDisk(raft.Configuration, changes))
             cluster.ChangeMembership(leader, changes);
     }
 

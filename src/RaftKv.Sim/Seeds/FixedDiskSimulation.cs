@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Server;
@@ -175,8 +176,12 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         yield return new BackupRequests(_world, Cluster, configuration);
         // A change could make the small disk indispensable.
         if (!_disks.HaveSmallMinority)
-            yield return new MembershipFaults(_world, Cluster, configuration);
+            yield return new MembershipFaults(_world, Cluster, configuration) { Spares = StandsInForWaitingMember };
     }
+
+    /// <summary>Without such a voter, the cluster could depend on a member that has asked for a larger disk.</summary>
+    private bool StandsInForWaitingMember(NodeId voter) => _disks.AreAllSmall
+        && Cluster.Machines.Any(machine => machine.Id != voter.Value && machine.Server?.Replica.Disk.Wait is not null);
 
     private KvServerOptions WithSizesOfRealNode(KvServerOptions options) => options with
     {

@@ -121,7 +121,7 @@ public sealed class SettingsTests : IDisposable
         using StringWriter output = new(), error = new();
         string[] arguments = ["serve", "--config", Write(Plain), "--print-config"];
         Assert.Equal(ExitCode.Good, await NodeCommandLine.RunAsync(arguments, output, error));
-        Assert.DoesNotContain("is not a variable", $"{error}");
+        Assert.DoesNotContain("RAFTKV_IGNORE_FREE_SPACE", $"{error}");
         Assert.Equal(FreeSpace.Unknown, new FreeSpace(Path.GetTempPath()).Measure());
     }
 
