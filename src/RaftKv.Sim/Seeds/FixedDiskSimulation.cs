@@ -36,6 +36,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     private readonly FixedDiskSettings _settings = configuration.FixedDisks!;
     private readonly ManualsDisks _disks = new(configuration);
     private int _writes;
+    private bool _haveFaultsEnded;
 
     public SimCluster Cluster { get; } = new(run.World, configuration);
 
@@ -66,10 +67,12 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     {
         var lease = client.Require("a lease", KvRequest.GrantLease(TimeSpan.FromHours(1)))[0].Leases![0].Id;
         run.Inject([.. Faults()]);
+        // A lost link may last as long as the faults do, and the client may need it to go on.
+        _world.After(Waiting.Patience / 2, EndFaults);
         for (var key = 0; key < (1 + Overwrites) * Keys; key += 2)
             Put(client, key % Keys);
         Overfill(client);
-        run.Repair(Cluster.Hosts);
+        EndFaults();
         _world.Sleep(TimeoutsToSettle * configuration.ElectionTimeout);
         Disarm();
         var refusal = Overfill(client);
@@ -83,6 +86,13 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         client.Compact();
         RequireWritesAgain(client);
         RequireConvergence(client);
+    }
+
+    private void EndFaults()
+    {
+        if (!_haveFaultsEnded)
+            run.Repair(Cluster.Hosts);
+        _haveFaultsEnded = true;
     }
 
     /// <summary>Puts a key and the next one. The store may refuse them only if the manual says so.</summary>

@@ -18,6 +18,9 @@ internal sealed class FillingClient
     private Clerk? _clerk;
     private int _knownMachines;
 
+    /// <summary>The earliest refusal of the current requests. A later one may name only the alarm.</summary>
+    private KvRefusal? _firstRefusal;
+
     public FillingClient(SimWorld world, SimCluster cluster)
     {
         _world = world;
@@ -36,13 +39,13 @@ internal sealed class FillingClient
     public long Revision { get; private set; }
 
     /// <summary>Puts some keys at the same time.</summary>
-    /// <returns>The refusal of one of them; null if the store has taken all.</returns>
+    /// <returns>The earliest refusal; null if the store has taken all.</returns>
     public KvRefusal? Put(params int[] keys)
     {
         var value = new byte[FixedDiskSettings.ValueBytes];
         var results = Execute("a write", [.. keys.Select(key => KvRequest.Put(NameOf(key), value))]);
         _keys.UnionWith(keys.Where((_, position) => results[position].Refusal is null));
-        return results.Select(result => result.Refusal).FirstOrDefault(refusal => refusal is not null);
+        return _firstRefusal;
     }
 
     /// <summary>Deletes the keys from one on, with one command or with one for each key.</summary>
@@ -67,15 +70,14 @@ internal sealed class FillingClient
     public KvResult[] Require(string what, params KvRequest[] requests)
     {
         var results = Execute(what, requests);
-        return results.Select(result => result.Refusal).FirstOrDefault(refusal => refusal is not null) is { } refusal
-            ? throw new KvRejectedException($"{what} is refused: {refusal}")
-            : results;
+        return _firstRefusal is { } refusal ? throw new KvRejectedException($"{what} is refused: {refusal}") : results;
     }
 
     private static string NameOf(int key) => FormattableString.Invariant($"k{key:D4}");
 
     private KvResult[] Execute(string what, params KvRequest[] requests)
     {
+        _firstRefusal = null;
         Task<KvResult[]>? running = null;
         _host.Post(() => running = ExecuteAllAsync(requests));
         _world.Await(what, () => running is { IsCompleted: true });
@@ -102,6 +104,7 @@ internal sealed class FillingClient
         }
         catch (KvRejectedException rejected) when (rejected.Refusal is { } refusal)
         {
+            _firstRefusal ??= refusal;
             return new KvResult(KvStatus.Rejected) { Refusal = refusal };
         }
     }
