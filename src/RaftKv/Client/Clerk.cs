@@ -175,8 +175,11 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
                 return;
             await OnLoopAsync<object?>(async () =>
             {
-                await _store.StopAsync();
+                var stopping = _store.StopAsync();
+                var ending = _operations.WaitForEndsAsync(_options.AttemptTimeout / 4);
+                await stopping;
                 await _shards.CloseAsync();
+                await ending;
                 _store.Dispose();
                 return null;
             }).OnLoopOrPool();

@@ -14,6 +14,8 @@ internal sealed class OperationRunner(
 {
     private long _lastOperation;
     private long _operationsOutsideTraces;
+    private int _running;
+    private LoopSignal? _allEnded;
 
     /// <summary>Runs a request from any thread. Invalid arguments throw at once.</summary>
     public Task<KvResult> RunAsync(
@@ -27,6 +29,11 @@ internal sealed class OperationRunner(
             ? RunOnLoopAsync(request, chosen, timeout, trace, cancellationToken)
             : FromElsewhereAsync(request, chosen, timeout, trace, cancellationToken);
     }
+
+    /// <summary>Waits on the loop until the running operations have reported their ends, or the time is over.</summary>
+    public Task WaitForEndsAsync(TimeSpan timeout) => _running == 0
+        ? Task.CompletedTask
+        : (_allEnded ??= new LoopSignal()).WaitAsync(platform.Time, timeout, CancellationToken.None);
 
     private Activity? StartSpan(KvOperation operation) =>
         Activity.Current is not null || Interlocked.Increment(ref _operationsOutsideTraces) % options.TraceEvery == 0
@@ -59,6 +66,7 @@ internal sealed class OperationRunner(
         // The operation has its span. The connection and the session that it may open serve later callers, too.
         Tracing.LeaveTrace();
         Ending ending;
+        _running++;
         try
         {
             if (ClerkArguments.ProblemOfTime(operation.Request) is { } problem)
@@ -81,6 +89,12 @@ internal sealed class OperationRunner(
         {
             options.Observer?.Unknown(operation, unforeseen.Message);
             throw;
+        }
+        finally
+        {
+            // The waiter goes on in a later callback, when the observer has been told.
+            if (--_running == 0)
+                _allEnded?.Set();
         }
 
         Assertions.OnLoop(platform.Loop);
