@@ -64,8 +64,9 @@ internal readonly record struct DiskBalance(
     public long MarginBytes => (UnitBytes / 2) + (Files.NextBytes / WorthwhilePart);
 
     /// <summary>The bytes that the log could still take, without the room of snapshots that are being saved.</summary>
-    public long LogSpaceBytes =>
-        Log.UnusedBytes + (FreeLogBytes ?? (FreeBytes + Files.SpareBytes + Files.ReceivedBytes - Files.ClaimedBytes));
+    /// <remarks>Replaced files do not count: the record that frees them may share its batch with commands.</remarks>
+    public long LogSpaceBytes => Log.UnusedBytes + (FreeLogBytes
+        ?? (FreeBytes + Files.SpareBytes - Files.ReplacedBytes + Files.ReceivedBytes - Files.ClaimedBytes));
 
     /// <summary>Whether a whole segment leaves the room of the next full snapshots. Otherwise it is shorter.</summary>
     public bool FitsWholeSegment => (FreeLogBytes ?? (AvailableBytes - Files.NextBytes)) >= SegmentBytes + UnitBytes;
@@ -76,6 +77,13 @@ internal readonly record struct DiskBalance(
     private long SizeBytes => FreeLogBytes is { } freeLogBytes
         ? Math.Min(AvailableBytes + Files.ChainBytes, freeLogBytes + Log.Bytes)
         : AvailableBytes + Files.ChainBytes + Log.Bytes;
+
+    /// <summary>Whether commands leave the log its floor. A batch cannot span two segments.</summary>
+    public bool FitsCommands(long bytes)
+    {
+        var lostBytes = bytes > Log.UnusedBytes ? Math.Max(0, Log.UnusedBytes) : 0;
+        return LogSpaceBytes - lostBytes - bytes >= FloorBytes;
+    }
 
     /// <summary>The space in the data directory that a tenant would gain by a full snapshot.</summary>
     public long GainOfSnapshot(in DiskShare share) =>

@@ -28,6 +28,9 @@ internal readonly record struct DiskShare
     /// <summary>The <see cref="SpareFiles"/>, without receptions.</summary>
     public long SpareBytes { get; init; }
 
+    /// <summary>The part of those that must stay until the log has recorded the newest snapshot.</summary>
+    public long ReplacedBytes { get; init; }
+
     /// <summary>The part of the leader's snapshot that has arrived.</summary>
     public long ReceivedBytes { get; init; }
 
@@ -41,6 +44,7 @@ internal readonly record struct DiskShare
         UnfinishedBytes = UnfinishedBytes + other.UnfinishedBytes,
         ClaimedBytes = ClaimedBytes + other.ClaimedBytes,
         SpareBytes = SpareBytes + other.SpareBytes,
+        ReplacedBytes = ReplacedBytes + other.ReplacedBytes,
         ReceivedBytes = ReceivedBytes + other.ReceivedBytes,
         UncutLogBytes = Math.Max(UncutLogBytes, other.UncutLogBytes),
     };

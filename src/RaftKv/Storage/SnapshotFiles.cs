@@ -54,6 +54,15 @@ internal sealed class SnapshotFiles
             ChainBytes += file.Header.FileBytes;
     }
 
+    /// <summary>The length of a snapshot's files if <see cref="Newest"/> builds on none of them, else 0.</summary>
+    public long BytesOutsideChain(SnapshotId id)
+    {
+        if (Newest is null || Newest.Id == id || Find(id) is not { } older)
+            return 0;
+        var files = new SnapshotChain(older).Files;
+        return files[0] == new SnapshotChain(Newest).Files[0] ? 0 : files.Sum(file => file.Header.FileBytes);
+    }
+
     /// <summary>Finds a snapshot. If there are two files, it chooses the whole state.</summary>
     public SnapshotFile? Find(SnapshotId id)
     {

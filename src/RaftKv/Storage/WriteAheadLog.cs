@@ -234,7 +234,8 @@ internal sealed class WriteAheadLog
             : _next is null ? 0
             : _options.SegmentBytes;
         var waitingBytes = _unwrittenBytes + (_filling.IsEmpty ? 0 : _filling.Bytes);
-        return new LogFiles(_bytes + blankBytes, _tail.UnusedBytes + blankBytes - waitingBytes);
+        var tailBytes = waitingBytes == 0 || _tail.Fits(waitingBytes) ? _tail.UnusedBytes : 0;
+        return new LogFiles(_bytes + blankBytes, tailBytes + blankBytes - waitingBytes);
     }
 
     /// <remarks>

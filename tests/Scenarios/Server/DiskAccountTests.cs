@@ -43,6 +43,36 @@ public sealed class DiskAccountTests
     }
 
     [Theory]
+    [InlineData(0, true)]
+    [InlineData(500, false)]
+    public void Commands_do_not_count_on_a_snapshot_that_only_their_batch_would_free(long replaced, bool fit)
+    {
+        var files = new DiskShare
+        {
+            ChainBytes = 500 * Megabyte,
+            SpareBytes = 500 * Megabyte,
+            ReplacedBytes = replaced * Megabyte,
+        };
+
+        var balance = new DiskBalance(3 * Megabyte, null, files, new LogFiles(SegmentBytes, 0), SegmentBytes);
+
+        Assert.Equal(fit, balance.FitsCommands(4 * Megabyte));
+    }
+
+    [Theory]
+    [InlineData(5, true)]
+    [InlineData(6, false)]
+    public void Commands_do_not_count_on_the_rest_of_a_segment_that_is_too_short_for_them(long megabytes, bool fit)
+    {
+        var files = new DiskShare { ChainBytes = 500 * Megabyte };
+        var log = new LogFiles(SegmentBytes, UnusedBytes: 5 * Megabyte);
+
+        var balance = new DiskBalance(4 * Megabyte, null, files, log, SegmentBytes);
+
+        Assert.Equal(fit, balance.FitsCommands(megabytes * Megabyte));
+    }
+
+    [Theory]
     [InlineData(150, "")]
     [InlineData(250, "Backups")]
     [InlineData(350, "Backups Spills")]

@@ -83,11 +83,13 @@ internal sealed partial class DiskMonitor
 
     private IEnumerable<IReplica> Replicas => _node.Replicas.Where(replica => !replica.IsStopped);
 
-    private bool IsReclaiming => _account.IsFreeing || Replicas.Any(replica => replica.Disk.IsReclaiming);
+    /// <remarks>A snapshot frees nothing before the log has recorded it.</remarks>
+    private bool IsReclaiming =>
+        _account.IsFreeing || (!_account.IsLogWaiting && Replicas.Any(replica => replica.Disk.IsReclaiming));
 
     /// <summary>Whether the log is full for good, and not only until a snapshot has ended.</summary>
     private bool IsLogFull => _account.IsLogWaiting
-        || (!_account.IsAmple && _account.Balance is { Files.ClaimedBytes: 0 } balance
+        || (!_account.IsAmple && _account.Balance is { Files: { ClaimedBytes: 0, ReplacedBytes: 0 } } balance
             && balance.LogSpaceBytes < 2 * balance.FloorBytes);
 
     /// <summary>Lets the log wait for space from now on, because rounds follow.</summary>
@@ -191,10 +193,19 @@ internal sealed partial class DiskMonitor
         CountShortage();
         Describe();
         LogChange();
-        _account.EndRound();
+        if (_account.IsLogWaiting)
+            DialLeaders();
         Voters.EndRound();
         _node.Reports.Send();
+        _account.EndRound();
         Checked?.Invoke();
+    }
+
+    /// <summary>A follower whose log waits sends no answer, so it may have no link for its report.</summary>
+    private void DialLeaders()
+    {
+        foreach (var replica in Replicas)
+            _node.Links.DialLeader(replica.Raft);
     }
 
     private void CountShortage()

@@ -85,6 +85,14 @@ internal sealed class PeerLinks(
             LinkTo(nodeOf(voter.Id), voter.Address, configuration).Connect();
     }
 
+    /// <summary>Connects a follower to its leader without a message.</summary>
+    public void DialLeader(Raft raft)
+    {
+        var hasLeader = raft.Role == Role.Follower && raft.Leader != NodeId.None;
+        if (hasLeader && AddressOf(raft.Leader, raft.Configuration) is { } address)
+            LinkTo(nodeOf(raft.Leader), address, raft.Configuration).Connect();
+    }
+
     /// <summary>Counts a message from a node.</summary>
     public void CountReceived(Wire.Hello sender, int bytes)
     {

@@ -127,13 +127,15 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// <summary>The surplus of a voter that is catching up says nothing about the data that it still lacks.</summary>
     private static bool IsLevel(Raft leader, NodeId voter) => voter == leader.Id || !leader.IsReceivingSnapshot(voter);
 
-    /// <summary>An absent voter may come back with space, so it makes no shortage last.</summary>
+    /// <summary>
+    /// An absent voter may come back with space, so it makes no shortage last once its last report has expired. A voter
+    /// whose log waits for space is absent, too, but goes on reporting.
+    /// </summary>
     private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest)
     {
         if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter) && IsLevel(leader, voter)))
             return null;
-        var ofMajority = leader.Configuration.Reached(
-            voter => IsPresent(leader, voter) ? -(long)ShortageOf(leader, voter) : 0);
+        var ofMajority = leader.Configuration.Reached(voter => -(long)ShortageOf(leader, voter));
         return new DiskVerdict(node.Options.NodeOf(shortest), (DiskShortage)(-ofMajority));
     }
 

@@ -77,7 +77,7 @@ internal sealed class ReplicaDisk<TResult>(
         var balance = Account.Balance;
         // Half of the snapshot's room stays, so that this member can still follow after the store has shrunk.
         var savesRoom = space.IsWaiting && IsDispensable && balance.AvailableBytes < space.NextBytes / 2;
-        return savesRoom || replica.Owner.IsScratchFull || balance.LogSpaceBytes - commandBytes < balance.FloorBytes;
+        return savesRoom || replica.Owner.IsScratchFull || !balance.FitsCommands(commandBytes);
     }
 
     /// <summary>Begins a snapshot that has found no room before, or that frees space.</summary>
