@@ -1,4 +1,5 @@
 using Google.Protobuf;
+using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Checks.Etcd;
@@ -31,13 +32,17 @@ internal sealed class GoodClientCheck(EtcdClient client, EtcdClient slowClient, 
     {
         var ledTerms = cluster.Checks.LedTerms;
         // After a partition, a member may still be connecting to the leader. The client stays with one that can write.
-        await client.RepeatAsync(new DeleteRangeRequest { Key = _key });
+        var first = await client.RepeatAsync(new DeleteRangeRequest { Key = _key });
+        var member = new NodeId(first.Server);
+        var restores = cluster.Checks.RestoresOf(member);
         if (client.Notes.Settings.Space is { QuotaBytes: > 0 and var quota })
             await UseFullStoreAsync(quota);
         await UseBesideSlowClientAsync();
         await client.UntilAsync(cluster.IsSettled);
+        // A member that falls behind the leader's short log serves no read until it has restored a snapshot.
+        var hasWaitedForRestore = _unserved is { IsUnknown: true } && cluster.Checks.RestoresOf(member) > restores;
         // An election may fail any call.
-        if (_unserved is { } call && cluster.Checks.LedTerms == ledTerms)
+        if (_unserved is { } call && cluster.Checks.LedTerms == ledTerms && !hasWaitedForRestore)
             throw new InvariantViolationException(
                 EtcdProperties.Service, $"{call} gets {CallText.Of(new Answer(call.Response, call.Error))}");
     }
