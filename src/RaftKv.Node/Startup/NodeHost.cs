@@ -139,7 +139,7 @@ internal sealed class NodeHost : IDisposable
             NodeLog.StoppedBy(log, $"{directory}: {fault.Message} {HowToBegin}");
         else if (fault is CorruptStorageException)
             NodeLog.StoppedBy(log, $"{directory}: {fault.Message}. {WhatIfDamaged}");
-        else if (fault is ForeignStorageException or MissingStorageException)
+        else if (fault is ForeignStorageException or MissingStorageException && !NamesDirectory(fault, directory))
             NodeLog.StoppedBy(log, $"{directory}: {fault.Message}");
         else if (fault is IOException)
             NodeLog.StoppedBy(log, fault.Message);
@@ -156,6 +156,9 @@ internal sealed class NodeHost : IDisposable
         _clientCertificates?.Dispose();
         _node.Dispose();
     }
+
+    private static bool NamesDirectory(Exception fault, string directory) =>
+        fault.Message.StartsWith($"{directory}: ", StringComparison.Ordinal);
 
     /// <summary>
     /// Throws if there is no data. <c>Directory.Exists</c> is not enough: it also returns false if the user lacks

@@ -20,7 +20,7 @@ internal sealed class MachineNode<TResult> : IMemberNode
     private MachineNode(KvServerOptions options, NodePlatform platform)
     {
         Options = options;
-        Node = new RaftNode(options.Node, platform);
+        Node = new RaftNode(options.Node with { HasOwnStateMachine = true }, platform);
     }
 
     public RaftNode Node { get; }

@@ -32,6 +32,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>Whether this side is a server of a store with shards.</summary>
     public bool IsSharded { get; init; }
 
+    /// <summary>Whether this side hosts a user's state machine, or a store; <see langword="null"/>: unknown.</summary>
+    public bool? HasOwnStateMachine { get; init; }
+
     /// <summary>See <see cref="Hello.IsEtcdApi"/>.</summary>
     public bool IsEtcdApi { get; init; }
 
@@ -63,6 +66,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     {
         Versions = Versions with { Oldest = Math.Clamp(LeastProtocol(), Versions.Oldest, Versions.Newest) },
         IsSharded = IsSharded,
+        HasOwnStateMachine = HasOwnStateMachine == true,
         IsEtcdApi = IsEtcdApi,
         ProgressInterval = ProgressInterval,
         MemoryBytes = MemoryBytes,
@@ -109,6 +113,9 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
             return new Refusal(OtherIncarnation(Node));
         if (hello.IsSharded && !IsSharded)
             return new Refusal($"the store of {hello.From} has shards, but {Node} was set up without Shards");
+        // A directory without commands fits both programs. This store must not get the votes of the others.
+        if (hello.HasOwnStateMachine && HasOwnStateMachine == false)
+            return new Refusal($"{Node} runs a key-value store, but {hello.From} runs a user's state machine");
         if (hello.Expected != NodeId.None && hello.Expected != Node)
             return new Refusal($"this is {Node}, not {hello.Expected}");
         if (hello.From != NodeId.None && WhyRefuseServer(hello) is { } unfit)

@@ -26,6 +26,9 @@ internal sealed record Hello(
     /// <summary>Whether the dialling server belongs to a store with shards. Older releases do not say it.</summary>
     public bool IsSharded { get; init; }
 
+    /// <summary>Whether the dialling server is the host of a user's state machine.</summary>
+    public bool HasOwnStateMachine { get; init; }
+
     /// <summary>The incarnation to which the dialler's node is bound; 0 if it is unknown.</summary>
     public ulong Incarnation { get; init; }
 
@@ -54,6 +57,7 @@ internal sealed record Hello(
             Address = Address,
             Founding = Founding,
             Sharded = IsSharded,
+            OwnStateMachine = HasOwnStateMachine,
             Life = Incarnation,
             EtcdApi = IsEtcdApi,
             StartedAt = StartedAt,
@@ -84,6 +88,7 @@ internal sealed record Hello(
             {
                 MemoryBytes = Math.Clamp(parsed.MemoryBytes, 0, 1L << 50),
                 IsSharded = parsed.Sharded,
+                HasOwnStateMachine = parsed.OwnStateMachine,
                 Incarnation = parsed.Life,
                 IsEtcdApi = parsed.EtcdApi,
                 StartedAt = parsed.StartedAt,

@@ -191,7 +191,7 @@ public sealed class KvServer : IDisposable
         KvServerOptions options, NodePlatform platform, Func<KvStateMachine, ReplicaObserver>? observer = null)
     {
         options.Validate();
-        var node = new RaftNode(options.Node, platform);
+        var node = new RaftNode(options.Node with { HasOwnStateMachine = false }, platform);
         try
         {
             var server = await StartAsync(node, GroupId.First, options.Replica, options.KeyValue, observer);

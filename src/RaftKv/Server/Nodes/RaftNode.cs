@@ -58,6 +58,7 @@ public sealed class RaftNode : IDisposable
             WhyRefuseServer = _peers.WhyRefuse,
             NeedsServer = roles.IsNeeded,
             IsSharded = options.NodesReturn,
+            HasOwnStateMachine = options.HasOwnStateMachine,
             Incarnation = () => Incarnation,
         };
         Links = new PeerLinks(platform, self, options.Rpc, () => Founding, options.NodeOf)

@@ -50,6 +50,9 @@ public sealed record RaftNodeOptions
     /// <summary>The account of a node that owns its heap; <see langword="null"/>: the platform's budget.</summary>
     internal MemoryAccount? Memory { get; init; }
 
+    /// <inheritdoc cref="RpcIdentity.HasOwnStateMachine"/>
+    internal bool? HasOwnStateMachine { get; init; }
+
     /// <summary>The node of a replica.</summary>
     internal NodeId NodeOf(NodeId replica) => NodesReturn ? ReplicaId.NodeOf(replica) : replica;
 

@@ -79,6 +79,27 @@ public sealed class DataKindTests
         Assert.Contains($"{lab.AddressOf(1)} runs a key-value store", refusal.Message, StringComparison.Ordinal);
     });
 
+    [Fact]
+    public void A_store_on_a_directory_without_commands_cannot_lead_the_state_machines() => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, Entry.MachineHost);
+        await lab.FoundAsync();
+        await lab.StopAsync(3);
+        var stranger = new EntryLab(rig, Entry.StoreHost);
+        await stranger.StartAsync(3, FirstStart.Refused);
+
+        await lab.StopAsync(2);
+        await rig.SleepAsync(TimeSpan.FromSeconds(30));
+
+        Assert.Equal(NodeId.None, stranger[3].Raft.Leader);
+        var refusal = lab.Hosted[1].Node.Links.RefusalOf(new NodeId(3));
+        Assert.Contains("runs a key-value store", refusal, StringComparison.Ordinal);
+        stranger.Stop();
+        await lab.StartAsync(3, FirstStart.Refused);
+        await lab.SettleAsync();
+        await lab.WriteAsync("again");
+    });
+
     /// <summary>With a snapshot, no command is left in the log, so only the snapshot tells the kind.</summary>
     private static async Task<EntryLab> WriteAndStopAsync(Rig rig, Entry entry, bool hasSnapshot, int bytes)
     {
