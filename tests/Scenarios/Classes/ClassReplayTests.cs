@@ -68,6 +68,20 @@ public sealed class ClassReplayTests : IDisposable
     }
 
     [Fact]
+    public void A_segment_that_is_being_copied_into_the_history_makes_no_gap()
+    {
+        Serve<Till>();
+        var newestKept = Directory.GetFiles(History, "*-wal-*").Max(StringComparer.Ordinal)!;
+        File.Copy(newestKept, _directory.File(HistoryNames.Parse(Path.GetFileName(newestKept))!.Value.Name));
+
+        using var replay = new ClassReplay<Till>(_directory.Path);
+        var steps = Enumerable.Range(0, Commands + 1).Select(_ => replay.Step()?.Number);
+
+        Assert.Equal(Enumerable.Sequence<long>(0, Commands, 1).Cast<long?>(), [.. steps]);
+        Assert.Empty(replay.Warnings);
+    }
+
+    [Fact]
     public async Task A_gap_is_reported_and_no_command_after_it_is_blamed()
     {
         Serve<Till>();

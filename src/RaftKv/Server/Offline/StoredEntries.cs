@@ -22,11 +22,16 @@ internal sealed class StoredEntries(StoredFiles files, Action<string> warn)
     /// <summary>Gives the entries in the order of the log. It holds about as many in memory as the node did.</summary>
     public async IAsyncEnumerable<EntryRun> ReadAsync()
     {
+        byte[]? previous = null;
         foreach (var segment in files.Segments)
         {
             try
             {
-                Read(segment, await segment.ReadAsync());
+                var bytes = await segment.ReadAsync();
+                // While a segment is copied into the history, it is there twice.
+                if (previous is null || !bytes.AsSpan().SequenceEqual(previous))
+                    Read(segment, bytes);
+                previous = bytes;
             }
             catch (IOException damage)
             {
