@@ -25,8 +25,8 @@ internal readonly record struct DiskBalance(
     private const int LeastUnitBytes = 4096;
     private const int FloorPartOfUnit = 8;
 
-    /// <summary>A short segment must hold its header and a few records.</summary>
-    private const int LeastFloorBytes = 1024;
+    /// <summary>A short segment has a sector each for its header and its end, and two for records.</summary>
+    private const int LeastFloorBytes = 2048;
 
     /// <summary>A full snapshot that is not urgent must free this part of what it writes.</summary>
     private const int WorthwhilePart = 16;
@@ -82,7 +82,10 @@ internal readonly record struct DiskBalance(
     public bool FitsCommands(long bytes)
     {
         var lostBytes = bytes > Log.UnusedBytes ? Math.Max(0, Log.UnusedBytes) : 0;
-        return LogSpaceBytes - lostBytes - bytes >= FloorBytes;
+        // The record of a snapshot may need a further segment, after those of the commands.
+        var hasSnapshot = Files.ClaimedBytes > 0 || Files.UnfinishedBytes > 0 || Files.ReplacedBytes > 0;
+        var keptBytes = hasSnapshot ? 2 * FloorBytes : FloorBytes;
+        return LogSpaceBytes - lostBytes - bytes >= keptBytes;
     }
 
     /// <summary>The space in the data directory that a tenant would gain by a full snapshot.</summary>

@@ -16,6 +16,9 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
     /// <summary>The groups in which the node has no room for the snapshot that the leader sends.</summary>
     public IReadOnlyList<GroupId> WaitingGroups { get; init; } = [];
 
+    /// <summary>The groups in which the node takes no entries, to keep room for a snapshot.</summary>
+    public IReadOnlyList<GroupId> PausedGroups { get; init; } = [];
+
     /// <summary>The length of the longest snapshot that the node could receive.</summary>
     public long RoomBytes { get; init; }
 
@@ -29,6 +32,7 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
         {
             GroupsWithSpace = [.. message.GroupsWithSpace.Select(group => new GroupId(group))],
             WaitingGroups = [.. message.WaitingGroups.Select(group => new GroupId(group))],
+            PausedGroups = [.. message.PausedGroups.Select(group => new GroupId(group))],
             RoomBytes = message.RoomBytes,
         };
     }
@@ -41,6 +45,7 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
             Shortage = (int)Shortage,
             GroupsWithSpace = { GroupsWithSpace.Select(group => group.Value) },
             WaitingGroups = { WaitingGroups.Select(group => group.Value) },
+            PausedGroups = { PausedGroups.Select(group => group.Value) },
             RoomBytes = RoomBytes,
         };
         return Body.Write(frames, FrameKind.PeerMessage, 0, message, new Route(ServiceId.Reports, GroupId.First));

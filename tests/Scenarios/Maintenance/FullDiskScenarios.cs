@@ -53,6 +53,28 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
+    public void A_voter_whose_log_waits_counts_as_full_so_a_write_is_refused_instead_of_delayed() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3);
+        var stuck = nodes.First(node => node != LeaderOf(nodes));
+        Machine[] others = [.. nodes.Where(node => node != stuck)];
+        // Another program takes all that it frees, and the votes of these elections use up its last segment.
+        for (var election = 0; election < 30; election++)
+        {
+            LeaveFree(stuck, 0);
+            Array.ForEach(others, node => node.Serve());
+            lab.Sleep(3_000);
+        }
+
+        lab.Await("the wait of the log", () => stuck.Server!.Node.Files.Account.IsLogWaiting);
+        LeaveFree(others[0], StoreBytes / 2);
+        lab.Sleep(1_000);
+
+        var refusal = Assert.Throws<KvRejectedException>(() => lab.PutAll(others, _value));
+        Assert.Equal(KvReason.StoreFull, refusal.Refusal!.Reason);
+    });
+
+    [Fact]
     public void A_directory_without_room_for_a_snapshot_starts_and_recovers_by_deletions() => Run(lab =>
     {
         var nodes = Fill(lab, members: 1);
@@ -105,6 +127,31 @@ public sealed class FullDiskScenarios
             lab.PutAll(nodes, _value);
 
         Assert.True(IsReady(nodes[0]));
+    });
+
+    [Fact]
+    public void A_member_without_room_for_its_snapshot_gets_the_leaders_when_the_store_has_shrunk() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3);
+        var leader = LeaderOf(nodes);
+        var full = nodes.First(node => node != leader);
+        Array.ForEach(nodes, node => node.Size.FixedBytes = 100 * StoreBytes);
+        LeaveFree(full, StoreBytes / 2);
+        lab.Ask(nodes, async clerk =>
+        {
+            for (var write = 0; write < 3 * lab.SnapshotEveryEntries; write++)
+                await clerk.PutAsync("counter", $"{write}");
+        });
+        lab.Sleep(5_000);
+        lab.Ask(nodes, async clerk => await clerk.ExecuteAsync(KvRequest.DeleteRange(new KvScan { Prefix = "key" })));
+        var revision = leader.Server!.StateMachine.Revision;
+        lab.Ask(nodes, async clerk =>
+        {
+            await clerk.PutAsync("counter", "last");
+            await clerk.ExecuteAsync(KvRequest.Compact(revision + 1));
+        });
+
+        lab.Await("the catch-up", () => full.Server!.Replica.Applied == leader.Server!.Replica.Applied);
     });
 
     private static void SetReplica(Machine node, Func<ReplicaOptions, ReplicaOptions> change) => node.Configure =

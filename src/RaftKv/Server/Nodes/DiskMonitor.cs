@@ -113,6 +113,7 @@ internal sealed partial class DiskMonitor
             RoomBytes = _account.Balance.RoomFor(DiskUse.Reception),
             GroupsWithSpace = [.. withSpace.Select(group => group.Id)],
             WaitingGroups = [.. groups.Where(group => group.Replica.Disk.CannotReceive).Select(group => group.Id)],
+            PausedGroups = [.. groups.Where(group => group.Replica.Disk.IsPaused).Select(group => group.Id)],
         };
     }
 

@@ -194,10 +194,15 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
 
     private void HelpFollowers(GroupId group, IReplica leader)
     {
-        foreach (var follower in leader.Raft.Followers.Where(each => leader.Raft.IsReceivingSnapshot(each.Id)))
+        foreach (var follower in leader.Raft.Followers)
         {
-            if (ReportOf(follower.Id) is { } report && report.WaitingGroups.Contains(group))
+            if (ReportOf(follower.Id) is not { } report)
+                continue;
+            var isReceiving = leader.Raft.IsReceivingSnapshot(follower.Id);
+            if (isReceiving && report.WaitingGroups.Contains(group))
                 leader.Disk.OfferShorterSnapshot(follower.Id, report.RoomBytes);
+            else if (!isReceiving && report.PausedGroups.Contains(group))
+                leader.Disk.OfferSnapshotInsteadOfEntries(follower.Match, report.RoomBytes);
         }
     }
 

@@ -11,6 +11,9 @@ internal interface IReplicaDisk
     /// <summary>Whether the leader's snapshot has no room.</summary>
     bool CannotReceive { get; }
 
+    /// <summary>Whether a follower takes no commands, to keep room for a snapshot of a smaller state.</summary>
+    bool IsPaused { get; }
+
     /// <summary>Whether the replica is about to free space by a snapshot.</summary>
     bool IsReclaiming { get; }
 
@@ -30,6 +33,14 @@ internal interface IReplicaDisk
     /// <param name="follower">The follower.</param>
     /// <param name="roomBytes">The room that it has.</param>
     void OfferShorterSnapshot(NodeId follower, long roomBytes);
+
+    /// <summary>
+    /// Lets a leader drop the entries that a paused follower lacks, as soon as the state fits that follower's disk. It
+    /// would never get the deletions in those entries.
+    /// </summary>
+    /// <param name="match">The follower's last entry.</param>
+    /// <param name="roomBytes">The room that it has.</param>
+    void OfferSnapshotInsteadOfEntries(LogIndex match, long roomBytes);
 }
 
 /// <summary>Something that waits for disk space.</summary>

@@ -42,6 +42,9 @@ internal sealed class ReplicaDisk<TResult>(
 
     public bool CannotReceive => transfers.UnreceivedBytes is not null;
 
+    /// <remarks>Half of the snapshot's room stays, so that it can still follow after the store has shrunk.</remarks>
+    public bool IsPaused => space.IsWaiting && IsDispensable && Account.Balance.AvailableBytes < space.NextBytes / 2;
+
     public bool IsReclaiming => snapshots.IsSaving || raft.Snapshot != snapshots.InForce || WantsSnapshot;
 
     public bool NeedsRounds => raft.Configuration.Members.Count > 1 || space.IsOverdue || Wait is not null;
@@ -56,6 +59,8 @@ internal sealed class ReplicaDisk<TResult>(
 
     private bool MayCut =>
         !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn && snapshots.HasDiskForNext;
+
+    private bool MayCutForFollower => MayCut && space.Fits && !replica.Owner.KeepsLog;
 
     private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile);
 
@@ -74,10 +79,7 @@ internal sealed class ReplicaDisk<TResult>(
             commandBytes += entry.Kind == EntryKind.Command ? entry.Data.Length : 0;
         if (commandBytes == 0)
             return false;
-        var balance = Account.Balance;
-        // Half of the snapshot's room stays, so that this member can still follow after the store has shrunk.
-        var savesRoom = space.IsWaiting && IsDispensable && balance.AvailableBytes < space.NextBytes / 2;
-        return savesRoom || replica.Owner.IsScratchFull || !balance.FitsCommands(commandBytes);
+        return IsPaused || replica.Owner.IsScratchFull || !Account.Balance.FitsCommands(commandBytes);
     }
 
     /// <summary>Begins a snapshot that has found no room before, or that frees space.</summary>
@@ -118,10 +120,25 @@ internal sealed class ReplicaDisk<TResult>(
         }
 
         var wouldFit = space.NextBytes <= roomBytes && roomBytes < persister.SnapshotShare.ChainBytes;
-        if (!wouldFit || !MayCut || replica.Applied <= _lastEarlyCut || !space.Fits || replica.Owner.KeepsLog)
+        if (!wouldFit || !MayCutForFollower || replica.Applied <= _lastEarlyCut)
             return;
         _lastEarlyCut = replica.Applied;
         snapshots.TakeNow(mustBeFull: true);
+    }
+
+    public void OfferSnapshotInsteadOfEntries(LogIndex match, long roomBytes)
+    {
+        if (match >= replica.Applied || space.NextBytes > roomBytes)
+            return;
+        if (match < raft.Log.BaseIndex)
+        {
+            _ = GiveWayAsync(SpareFiles.Spills);
+        }
+        else if (MayCutForFollower && replica.Applied > space.SnapshotWithoutTrail)
+        {
+            space.SnapshotWithoutTrail = replica.Applied;
+            snapshots.TakeNow(mustBeFull: true);
+        }
     }
 
     public async Task GiveWayAsync(SpareFiles files)
