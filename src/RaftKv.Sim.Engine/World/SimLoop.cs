@@ -11,6 +11,7 @@ internal sealed class SimLoop : NodeLoop
 {
     private readonly Scheduler _scheduler;
     private readonly Queue<Work> _held = [];
+    private readonly long _startTicks;
     private bool _isStopped;
 
     /// <param name="scheduler">The scheduler of the world.</param>
@@ -23,6 +24,7 @@ internal sealed class SimLoop : NodeLoop
         Name = name;
         Index = index;
         Generation = generation;
+        _startTicks = scheduler.NowTicks;
         if (scheduler.RefusesBlocking)
             SetWaitNotificationRequired();
     }
@@ -32,6 +34,9 @@ internal sealed class SimLoop : NodeLoop
     public int Index { get; }
 
     public int Generation { get; }
+
+    /// <summary>The true time since the incarnation has started.</summary>
+    public TimeSpan Uptime => TimeSpan.FromTicks(_scheduler.NowTicks - _startTicks);
 
     public bool IsPaused { get; private set; }
 

@@ -54,6 +54,9 @@ internal sealed class Machine
     /// <summary>Raised on the node's loop when it has read its data.</summary>
     public event Action<StoreNode, NodePlatform>? Serving;
 
+    /// <summary>Raised when a start ends, and asks for more disk space.</summary>
+    public event Action? StartLacksSpace;
+
     public ExitCheck Exits { get; }
 
     public DiskSize Size { get; }
@@ -348,6 +351,8 @@ internal sealed class Machine
     {
         if (loop.IsStopped)
             return;
+        if (Node is null && DiskFullException.IsCauseOf(failure))
+            StartLacksSpace?.Invoke();
         // A founder may learn only from its first leader that it has run before.
         if (failure is MissingStorageException refusal && Refused is not null)
             Refuse(refusal);

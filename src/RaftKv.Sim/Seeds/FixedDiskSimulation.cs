@@ -172,7 +172,16 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
             await leader.ProposeAsync(new KvCommand(alarm.ToRequest(isRaised: false), default, new(1), new(1)));
     }
 
-    private void GiveDisk(Machine machine) => machine.Size.FixedBytes = _disks.BytesOf(machine.Id);
+    private void GiveDisk(Machine machine)
+    {
+        machine.Size.FixedBytes = _disks.BytesOf(machine.Id);
+        // The operator enlarges a single small disk on which the node cannot start any more.
+        machine.StartLacksSpace += () =>
+        {
+            if (_haveFaultsEnded)
+                machine.Size.FixedBytes = _disks.BytesOfMajority;
+        };
+    }
 
     private IEnumerable<FaultInjector> Faults()
     {

@@ -101,11 +101,12 @@ internal sealed class ClusterChecks
     /// <param name="raft">Its core.</param>
     /// <param name="state">The state of its state machine.</param>
     /// <param name="clock">See <see cref="NodeView.Clock"/>.</param>
-    public void Started(Raft raft, in ReplicaState state, Func<long?>? clock = null)
+    /// <param name="uptime">How long its process has run before.</param>
+    public void Started(Raft raft, in ReplicaState state, Func<long?>? clock = null, TimeSpan uptime = default)
     {
         var node = _nodes[raft.Id];
         _beliefs.Started(node);
-        LeaderBeliefs.CheckRestart(node, raft);
+        LeaderBeliefs.CheckRestart(node, raft, uptime);
         DurablePromises.Restarted(node, raft);
         // Observe checks the recovered entries again.
         node.TruncateTo(LogIndex.Max(raft.FirstIndex, new LogIndex(1)).Previous);

@@ -10,12 +10,15 @@ internal sealed class LeaderBeliefs(NodeViews nodes)
     private readonly Dictionary<NodeId, (Term Term, LogIndex Index, long At)> _configured = [];
     private NodeView? _leaseholder;
 
-    /// <summary>A server cannot know how long it was down, so it must wait for its whole last promise.</summary>
-    public static void CheckRestart(NodeView node, Raft raft)
+    /// <summary>
+    /// A server cannot know how long it was down, so it must wait for its whole last promise, unless its process has
+    /// run for that long before it starts this group.
+    /// </summary>
+    public static void CheckRestart(NodeView node, Raft raft, TimeSpan uptime)
     {
         var promise = node.Promise;
         node.Promise = TimeSpan.Zero;
-        if (promise > TimeSpan.Zero && node.BeforeDiskLoss is null
+        if (promise > uptime && node.BeforeDiskLoss is null
             && !raft.IgnoresCandidates(raft.Now + promise.Ticks - 1))
             throw new InvariantViolationException("nobody is elected during a lease",
                 $"{node.Id} would vote sooner after its restart than it has promised its leader");

@@ -45,7 +45,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
     {
         _raft = raft;
         Show(raft);
-        checks.Started(raft, state(), _clock);
+        checks.Started(raft, state(), _clock, scheduler.Current?.Uptime ?? TimeSpan.Zero);
         TurnEnded();
     }
 
