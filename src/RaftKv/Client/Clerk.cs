@@ -175,11 +175,9 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
                 return;
             await OnLoopAsync<object?>(async () =>
             {
-                var stopping = _store.StopAsync();
-                var ending = _operations.WaitForEndsAsync(_options.AttemptTimeout / 4);
-                await stopping;
+                await _store.StopAsync();
                 await _shards.CloseAsync();
-                await ending;
+                await _operations.WaitForEndsAsync(_options.AttemptTimeout / 4);
                 _store.Dispose();
                 return null;
             }).OnLoopOrPool();

@@ -32,7 +32,7 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>Whether this side is a server of a store with shards.</summary>
     public bool IsSharded { get; init; }
 
-    /// <summary>Whether this side hosts a user's state machine, or a store; <see langword="null"/>: unknown.</summary>
+    /// <summary>True for the host of a user's state machine, false for a store, and null for any other side.</summary>
     public bool? HasOwnStateMachine { get; init; }
 
     /// <summary>See <see cref="Hello.IsEtcdApi"/>.</summary>
@@ -113,7 +113,8 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
             return new Refusal(OtherIncarnation(Node));
         if (hello.IsSharded && !IsSharded)
             return new Refusal($"the store of {hello.From} has shards, but {Node} was set up without Shards");
-        // A directory without commands fits both programs. This store must not get the votes of the others.
+        // A directory without commands fits both programs, and a store must get no votes with it. Only the host of a
+        // state machine names its kind in a hello.
         if (hello.HasOwnStateMachine && HasOwnStateMachine == false)
             return new Refusal($"{Node} runs a key-value store, but {hello.From} runs a user's state machine");
         if (hello.Expected != NodeId.None && hello.Expected != Node)

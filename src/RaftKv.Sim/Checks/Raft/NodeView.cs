@@ -20,9 +20,6 @@ internal sealed class NodeView(NodeId id)
     /// <summary>Whether the lost disk may have had votes.</summary>
     public bool HasLostVotes { get; set; }
 
-    /// <summary>How many snapshots of a leader the node has restored.</summary>
-    public int Restores { get; set; }
-
     /// <summary>The last index of the log.</summary>
     public LogIndex LastIndex => new(_terms.Count - 1);
 

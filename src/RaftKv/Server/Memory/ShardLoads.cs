@@ -50,6 +50,9 @@ internal sealed class ShardLoads
 /// <summary>One node in <see cref="ShardLoads"/>.</summary>
 internal sealed class NodeLoad(int id)
 {
+    /// <summary>Whether this process or the sender of the limits has heard them from the node itself.</summary>
+    private bool _hasWitness;
+
     public int Id => id;
 
     /// <summary>Its limits; <see langword="null"/>: they are unknown, and restrict nothing.</summary>
@@ -68,7 +71,7 @@ internal sealed class NodeLoad(int id)
     public void TakeOwnLimits(NodeRoom room)
     {
         Room = room;
-        IsFirstHand = true;
+        IsFirstHand = _hasWitness = true;
     }
 
     /// <summary>Takes limits from another node or the controller, unless the known ones are more reliable.</summary>
@@ -76,7 +79,10 @@ internal sealed class NodeLoad(int id)
     /// <param name="isFirstHand">Whether the sender has them from the node itself. Others may be outdated.</param>
     public void TakeRelayedLimits(NodeRoom room, bool isFirstHand)
     {
-        if (Room is null || (isFirstHand && !IsFirstHand))
-            Room = room;
+        // Two peers may have heard different limits. The first one counts, so that the figure does not alternate.
+        if (Room is not null && (_hasWitness || !isFirstHand))
+            return;
+        Room = room;
+        _hasWitness = isFirstHand;
     }
 }

@@ -294,9 +294,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>Lets the core drop the entries that a saved snapshot replaces.</summary>
     private async Task CompactAsync(SnapshotId snapshot)
     {
-        var trailingBytes = snapshot.Index == space.SnapshotWithoutTrail ? 0 : space.TrailingBytes;
         var through = _compaction.LastEntryToDrop(
-            snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer, trailingBytes);
+            snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer, space.TrailingBytes);
         if (replica.Owner.LastObsolete <= snapshot.Index)
             through = LogIndex.Max(through, replica.Owner.LastObsolete);
         await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes));

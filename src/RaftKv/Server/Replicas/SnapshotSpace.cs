@@ -57,9 +57,6 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
             ? balance.UnitBytes
             : long.MaxValue;
 
-    /// <summary>The last snapshot beside which the log keeps no entries, so that a follower is sent it.</summary>
-    public LogIndex SnapshotWithoutTrail { get; set; }
-
     private DiskAccount Account => persister.Account;
 
     private long Estimate => Math.Clamp(replica.Owner.SnapshotBytes ?? stateBytes(), 0, DiskBalance.Unknown >> 16);
