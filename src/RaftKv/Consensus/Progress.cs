@@ -105,6 +105,9 @@ public sealed class Progress
     /// <summary>Whether the driver is reading spilled entries for the follower.</summary>
     internal bool AwaitsSpilled { get; set; }
 
+    /// <summary>The <see cref="Match"/> after which the follower has room for a snapshot, but for no entries.</summary>
+    internal LogIndex? WantsSnapshotAt { get; set; }
+
     /// <summary>The <see cref="Input.WindowBytes"/> of the last such read.</summary>
     internal long SpilledWindowBytes { get; set; }
 
@@ -118,7 +121,7 @@ public sealed class Progress
     internal void Restart(LogIndex lastIndex, long firstNumber, long now)
     {
         Match = LogIndex.Zero;
-        AssumedMatch = null;
+        AssumedMatch = WantsSnapshotAt = null;
         UnappliedKilobytes = 0;
         Contact.Restart(now);
         Round = 0;
@@ -160,6 +163,7 @@ public sealed class Progress
     internal void SendSnapshot(SnapshotId snapshot, Configuration configuration, long firstNumber)
     {
         Enter(ReplicationState.Snapshot, Next, firstNumber);
+        WantsSnapshotAt = null;
         SnapshotProgress.Start(snapshot, configuration);
         Snapshots.Begun();
     }

@@ -92,7 +92,11 @@ public sealed partial class Raft
         _predecessor = NodeId.None;
     }
 
-    private bool NeedsSnapshot(Progress follower) => follower.State == ReplicationState.Probe
+    private bool NeedsSnapshot(Progress follower) =>
+        LacksDroppedEntries(follower)
+        || (follower.WantsSnapshotAt == follower.Match && follower.Match < Snapshot.Index);
+
+    private bool LacksDroppedEntries(Progress follower) => follower.State == ReplicationState.Probe
         ? follower.Next <= SendableBase
         : follower.Next <= Log.BaseIndex && follower.Match < SendableBase;
 

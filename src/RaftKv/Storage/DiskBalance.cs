@@ -82,9 +82,9 @@ internal readonly record struct DiskBalance(
     public bool FitsCommands(long bytes)
     {
         var lostBytes = bytes > Log.UnusedBytes ? Math.Max(0, Log.UnusedBytes) : 0;
-        // The record of a snapshot may need a further segment, after those of the commands.
-        var hasSnapshot = Files.ClaimedBytes > 0 || Files.UnfinishedBytes > 0 || Files.ReplacedBytes > 0;
-        var keptBytes = hasSnapshot ? 2 * FloorBytes : FloorBytes;
+        // The record that frees the old files may need a further segment, after those of the commands.
+        var isReplacingFiles = Files.ClaimedBytes > 0 || Files.UnfinishedBytes > 0 || Files.ReplacedBytes > 0;
+        var keptBytes = isReplacingFiles ? 2 * FloorBytes : FloorBytes;
         return LogSpaceBytes - lostBytes - bytes >= keptBytes;
     }
 

@@ -55,7 +55,7 @@ internal sealed class SnapshotFiles
     }
 
     /// <summary>The length of a snapshot's files if <see cref="Newest"/> builds on none of them, else 0.</summary>
-    public long BytesOutsideChain(SnapshotId id)
+    public long BytesIfReplaced(SnapshotId id)
     {
         if (Newest is null || Newest.Id == id || Find(id) is not { } older)
             return 0;

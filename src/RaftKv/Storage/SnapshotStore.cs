@@ -40,7 +40,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         ChainBytes = _files.ChainBytes,
         UnfinishedBytes = _unfinished?.Length ?? 0,
         SpareBytes = _files.Bytes - _files.ChainBytes - (_reception?.CompletedBytes ?? 0),
-        ReplacedBytes = _files.BytesOutsideChain(InForce),
+        ReplacedBytes = _files.BytesIfReplaced(InForce),
         ReceivedBytes = (_reception?.CompletedBytes ?? 0) + (_reception?.Writer?.Length ?? 0),
     };
 

@@ -129,8 +129,10 @@ public sealed class FullDiskScenarios
         Assert.True(IsReady(nodes[0]));
     });
 
-    [Fact]
-    public void A_member_without_room_for_its_snapshot_gets_the_leaders_when_the_store_has_shrunk() => Run(lab =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_without_room_for_its_snapshot_follows_when_the_store_has_shrunk(bool isSaved) => Run(lab =>
     {
         var nodes = Fill(lab, members: 3);
         var leader = LeaderOf(nodes);
@@ -150,6 +152,8 @@ public sealed class FullDiskScenarios
             await clerk.PutAsync("counter", "last");
             await clerk.ExecuteAsync(KvRequest.Compact(revision + 1));
         });
+        if (isSaved)
+            leader.Post(server => server.Replica.Snapshots.TakeOptionalAsync());
 
         lab.Await("the catch-up", () => full.Server!.Replica.Applied == leader.Server!.Replica.Applied);
     });

@@ -202,7 +202,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
             if (isReceiving && report.WaitingGroups.Contains(group))
                 leader.Disk.OfferShorterSnapshot(follower.Id, report.RoomBytes);
             else if (!isReceiving && report.PausedGroups.Contains(group))
-                leader.Disk.OfferSnapshotInsteadOfEntries(follower.Match, report.RoomBytes);
+                leader.Disk.OfferSnapshotInsteadOfEntries(follower, report.RoomBytes);
         }
     }
 

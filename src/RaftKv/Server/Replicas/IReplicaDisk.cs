@@ -35,12 +35,12 @@ internal interface IReplicaDisk
     void OfferShorterSnapshot(NodeId follower, long roomBytes);
 
     /// <summary>
-    /// Lets a leader drop the entries that a paused follower lacks, as soon as the state fits that follower's disk. It
-    /// would never get the deletions in those entries.
+    /// Lets a leader send a paused follower a snapshot as soon as the state fits its disk. That follower would never
+    /// get the deletions in the log.
     /// </summary>
-    /// <param name="match">The follower's last entry.</param>
+    /// <param name="follower">The follower.</param>
     /// <param name="roomBytes">The room that it has.</param>
-    void OfferSnapshotInsteadOfEntries(LogIndex match, long roomBytes);
+    void OfferSnapshotInsteadOfEntries(Progress follower, long roomBytes);
 }
 
 /// <summary>Something that waits for disk space.</summary>

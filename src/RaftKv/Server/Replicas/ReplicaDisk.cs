@@ -51,7 +51,7 @@ internal sealed class ReplicaDisk<TResult>(
 
     public bool IsDispensable { get; set; }
 
-    /// <summary>Whether a leader must accept no command. It stops before its followers, like for memory.</summary>
+    /// <summary>Whether a leader must accept no command. It keeps twice the floor of the log.</summary>
     public bool IsLogFull => replica.Owner.IsScratchFull
         || (!Account.IsAmple && Account.Balance is var balance && balance.LogSpaceBytes < 2 * balance.FloorBytes);
 
@@ -59,8 +59,6 @@ internal sealed class ReplicaDisk<TResult>(
 
     private bool MayCut =>
         !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn && snapshots.HasDiskForNext;
-
-    private bool MayCutForFollower => MayCut && space.Fits && !replica.Owner.KeepsLog;
 
     private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile);
 
@@ -119,25 +117,20 @@ internal sealed class ReplicaDisk<TResult>(
             _ = GiveWayAsync(SpareFiles.Obsolete);
         }
 
-        var wouldFit = space.NextBytes <= roomBytes && roomBytes < persister.SnapshotShare.ChainBytes;
-        if (!wouldFit || !MayCutForFollower || replica.Applied <= _lastEarlyCut)
-            return;
-        _lastEarlyCut = replica.Applied;
-        snapshots.TakeNow(mustBeFull: true);
+        if (space.NextBytes <= roomBytes && roomBytes < persister.SnapshotShare.ChainBytes)
+            CutForFollower();
     }
 
-    public void OfferSnapshotInsteadOfEntries(LogIndex match, long roomBytes)
+    public void OfferSnapshotInsteadOfEntries(Progress follower, long roomBytes)
     {
-        if (match >= replica.Applied || space.NextBytes > roomBytes)
-            return;
-        if (match < raft.Log.BaseIndex)
+        if (follower.Match < raft.Snapshot.Index && persister.SnapshotShare.ChainBytes <= roomBytes)
         {
-            _ = GiveWayAsync(SpareFiles.Spills);
+            follower.WantsSnapshotAt = follower.Match;
+            replica.ScheduleTurn();
         }
-        else if (MayCutForFollower && replica.Applied > space.SnapshotWithoutTrail)
+        else if (follower.Match < replica.Applied && space.NextBytes <= roomBytes)
         {
-            space.SnapshotWithoutTrail = replica.Applied;
-            snapshots.TakeNow(mustBeFull: true);
+            CutForFollower();
         }
     }
 
@@ -154,6 +147,14 @@ internal sealed class ReplicaDisk<TResult>(
         {
             replica.Fail(fault);
         }
+    }
+
+    private void CutForFollower()
+    {
+        if (!MayCut || replica.Applied <= _lastEarlyCut || !space.Fits || replica.Owner.KeepsLog)
+            return;
+        _lastEarlyCut = replica.Applied;
+        snapshots.TakeNow(mustBeFull: true);
     }
 
     private void RetryScratch()
