@@ -8,6 +8,7 @@ using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Storage;
 using static RaftKv.Sim.Settings.FixedDiskSettings;
 
 namespace RaftKv.Sim.Seeds;
@@ -156,8 +157,13 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     /// </summary>
     private void EnlargeDisksOnRequest()
     {
-        foreach (var machine in Cluster.Machines.Where(machine => machine.Server?.Replica.Disk.CannotReceive == true))
-            machine.Size.FixedBytes = ManualsDisks.WholeBytes;
+        var stateBytes = Cluster.Leaders.FirstOrDefault()?.Server!.Replica.Disk.Share.NextBytes;
+        foreach (var machine in Cluster.Machines)
+        {
+            if (machine.Server is { Replica.Disk.CannotReceive: true } server
+                && server.Node.Files.Account.Balance.RoomFor(DiskUse.Reception) < stateBytes)
+                machine.Size.FixedBytes = ManualsDisks.WholeBytes;
+        }
     }
 
     private void Disarm()

@@ -196,12 +196,8 @@ internal sealed class ClusterChecks
     public void Restored(Raft raft, LogIndex index, in ReplicaState state)
     {
         _stateMachines.Restored(_nodes[raft.Id], index, state);
-        _nodes[raft.Id].Restores++;
         Situations.Reach(Situation.SnapshotReceived);
     }
-
-    /// <inheritdoc cref="NodeView.Restores"/>
-    public int RestoresOf(NodeId id) => _nodes[id].Restores;
 
     /// <inheritdoc cref="StateMachineSafety.StateAt"/>
     public ReplicaState? StateAt(LogIndex index) => _stateMachines.StateAt(index);

@@ -188,7 +188,11 @@ internal sealed class StoreClient : RepeatingFaults
         };
         if (!IsAuditor)
             options = _configuration.Operations is null ? WithTimeout(options) : WithAnyOptions(options, draw);
-        options = options with { Rpc = options.Rpc with { Sizes = _configuration.Sizes } };
+        // A watch beyond the Clerk's limit is late by design, so a seed with deadlines keeps the real limit.
+        var sizes = _configuration.Operations is { IsFaultFree: true }
+            ? _configuration.Sizes with { PollChannels = Sizes.Default.PollChannels }
+            : _configuration.Sizes;
+        options = options with { Rpc = options.Rpc with { Sizes = sizes } };
         var platform = Platform;
         if (_configuration.ClusterFaults.SilentProxyEvery > TimeSpan.Zero)
             platform = platform with { Network = _cluster.Proxies.Before(platform.Network) };

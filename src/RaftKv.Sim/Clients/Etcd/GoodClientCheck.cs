@@ -1,5 +1,4 @@
 using Google.Protobuf;
-using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Sim.Checks.Etcd;
@@ -32,17 +31,13 @@ internal sealed class GoodClientCheck(EtcdClient client, EtcdClient slowClient, 
     {
         var ledTerms = cluster.Checks.LedTerms;
         // After a partition, a member may still be connecting to the leader. The client stays with one that can write.
-        var first = await client.RepeatAsync(new DeleteRangeRequest { Key = _key });
-        var member = new NodeId(first.Server);
-        var restores = cluster.Checks.RestoresOf(member);
+        await client.RepeatAsync(new DeleteRangeRequest { Key = _key });
         if (client.Notes.Settings.Space is { QuotaBytes: > 0 and var quota })
             await UseFullStoreAsync(quota);
         await UseBesideSlowClientAsync();
         await client.UntilAsync(cluster.IsSettled);
-        // A member that falls behind the leader's short log serves no read until it has restored a snapshot.
-        var hasWaitedForRestore = _unserved is { IsUnknown: true } && cluster.Checks.RestoresOf(member) > restores;
         // An election may fail any call.
-        if (_unserved is { } call && cluster.Checks.LedTerms == ledTerms && !hasWaitedForRestore)
+        if (_unserved is { } call && cluster.Checks.LedTerms == ledTerms)
             throw new InvariantViolationException(
                 EtcdProperties.Service, $"{call} gets {CallText.Of(new Answer(call.Response, call.Error))}");
     }
@@ -90,10 +85,14 @@ internal sealed class GoodClientCheck(EtcdClient client, EtcdClient slowClient, 
     private async Task<Exchange> CallAsync(IMessage request, EtcdError? allowed = null)
     {
         var call = await client.EndAsync(Open(client, request), Patience);
-        if (call.Error is { } error && error != allowed)
+        if (call.Error is { } error && error != allowed && !WaitsForRestore(call))
             _unserved ??= call;
         return call;
     }
+
+    /// <summary>A member that falls behind the leader's short log serves no read until it has its snapshot.</summary>
+    private bool WaitsForRestore(Exchange call) => call is { IsUnknown: true, Requests: [{ Message: RangeRequest }] }
+        && cluster.ServerOn(call.Member) is { Replica.State.IsRestoring: true };
 
     private async Task ReadAsync(ClientCall stream)
     {
