@@ -25,10 +25,10 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
             return false;
         var etcd = site.Clients as EtcdWorkload;
         var judged = etcd is null ? null : Succession.EndHistory(etcd, backups);
-        var (aloneSince, snapshot) = (raft.ConfigurationIndex, raft.Snapshot.Index);
+        var (aloneSince, snapshot) = (raft.ConfigurationIndex, raft.Snapshot);
         Succession.StopAll(site, backups);
         var intact = node.Directory;
-        if (SectorsOf(node.Files) is not [_, ..] sectors)
+        if (SectorsOf(node.Files, snapshot.Term) is not [_, ..] sectors)
             return GoOn(node, intact);
         var lost = site.Pick(sectors);
         site.Say($"finds zeros at offset {lost.Offset} of {lost.File} on {node.Address}, and recovers it");
@@ -38,7 +38,7 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         damaged.AsSpan(lost.Offset, SectorBytes).Clear();
         node.Files.Write(lost.File, damaged);
 
-        var whole = LogIndex.Max(lost.WholeBefore, snapshot);
+        var whole = LogIndex.Max(lost.WholeBefore, snapshot.Index);
         StoreSalvage? found = null;
         var hasAuthentication = false;
         var failure = site.Offline(node, async platform =>
@@ -89,7 +89,7 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
     }
 
     /// <summary>The sectors that have the end of a batch, and a whole batch behind them.</summary>
-    private static List<Sector> SectorsOf(DataFiles files)
+    private static List<Sector> SectorsOf(DataFiles files, Term ofSnapshot)
     {
         var sectors = new List<Sector>();
         var whole = LogIndex.Zero;
@@ -109,19 +109,20 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
                 var isFirstInSector = sectors is not [.., var before] || (before.File, before.Offset) != (name, offset);
                 if (isFirstInSector && offset + SectorBytes <= last)
                     sectors.Add(new Sector(name, offset, whole));
-                whole = LastIndexAfter(batch, whole);
+                whole = LastIndexAfter(batch, whole, ofSnapshot);
             }
         }
 
         return sectors;
     }
 
-    private static LogIndex LastIndexAfter(StoredBatch batch, LogIndex last)
+    /// <summary>The snapshot covers or replaces the entries of earlier terms.</summary>
+    private static LogIndex LastIndexAfter(StoredBatch batch, LogIndex last, Term ofSnapshot)
     {
         var records = batch.Records.Span;
         while (RecordCodec.TryDecode(ref records, out _, out var write))
         {
-            if (write.Entries.Span is [.., var entry])
+            if (write.Entries.Span is [.., var entry] && entry.Term >= ofSnapshot)
                 last = entry.Index;
         }
 

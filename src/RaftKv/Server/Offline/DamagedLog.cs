@@ -102,7 +102,8 @@ internal sealed class DamagedLog
         // An entry replaces those from its index on.
         while (_entries.Count > 0 && _entries[^1].Index >= entry.Index)
             _entries.RemoveAt(_entries.Count - 1);
-        if (entry.Index == LastWhole.Next)
+        // An entry of an earlier term is from a log that the snapshot has replaced.
+        if (entry.Index == LastWhole.Next && entry.Term >= _snapshot.Term)
             _entries.Add(entry);
     }
 
