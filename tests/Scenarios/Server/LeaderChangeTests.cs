@@ -178,6 +178,22 @@ public sealed class LeaderChangeTests
         Assert.Equal(elections + (groups - 1), cores.Sum(raft => raft.ElectionsWon));
     });
 
+    [Fact]
+    public void A_removed_follower_sends_its_stale_watches_elsewhere_at_once() => Run(async (rig, cluster) =>
+    {
+        var follower = cluster.Follower;
+        var watch = KvRequest.Watch(new KvScan(), follower.StateMachine.Revision + 1, 10 * _timeout);
+        var waiting = follower.ExecuteAsync(LabCluster.Command(watch) with { Consistency = ReadConsistency.Stale });
+        await rig.SleepAsync(Rig.Moment);
+        Assert.False(waiting.IsCompleted);
+
+        await cluster.Leader.Replica.ChangeMembershipAsync([new(MemberChangeKind.Remove, follower.Replica.Raft.Id)]);
+        await rig.SleepAsync(_timeout / 2);
+
+        Assert.True(waiting.IsCompleted);
+        Assert.Equal(KvStatus.NotLeader, (await waiting).Status);
+    });
+
     private static void Run(Func<Rig, LabCluster, Task> test) => Rig.Run(async rig =>
     {
         var cluster = new LabCluster(rig, 3);

@@ -112,7 +112,7 @@ internal sealed class LeaderMaintenance : IDisposable
         if (_replica.Raft.Role == Role.Leader)
             _comparison.Check();
         // Without a leader, nothing changes here. Another server may know more.
-        if (!_replica.Raft.HasLeaderAndData)
+        if (!_replica.Raft.ExpectsChanges)
             _watches.WakeRequests();
         else
             _watches.Expire();

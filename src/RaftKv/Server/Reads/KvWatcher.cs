@@ -33,7 +33,7 @@ internal sealed class KvWatcher(
             if (disconnected.IsCancellationRequested)
                 return KvReader.Disconnected;
             // Without a leader, another server may know more.
-            if (!isReady || !raft.HasLeaderAndData)
+            if (!isReady || !raft.ExpectsChanges)
                 return gate.SendElsewhere();
             if (page.ReadSlice() is { } reply)
                 return reply;
