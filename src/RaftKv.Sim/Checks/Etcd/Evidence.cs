@@ -27,15 +27,16 @@ internal sealed class Evidence
     /// <summary>When each run of a server has answered ranges.</summary>
     private readonly ILookup<object?, long> _ranges;
 
-    /// <summary>The tokens that logins have got. Others are from before a restore, which may have ended them.</summary>
-    private readonly HashSet<string> _tokens;
+    /// <summary>When each token was asked for. Others are from before a restore, which may have ended them.</summary>
+    private readonly ILookup<string, long> _tokens;
 
     public Evidence(
         IReadOnlyList<Exchange> calls, StoreRules rules, SeedConfiguration configuration, long firstRevision)
     {
         (_rules, _configuration) = (rules, configuration);
         _firstRevision = firstRevision;
-        _tokens = [.. calls.Select(call => call.Response).OfType<AuthenticateResponse>().Select(login => login.Token)];
+        _tokens = calls.Where(call => call.Response is AuthenticateResponse)
+            .ToLookup(call => ((AuthenticateResponse)call.Response!).Token, call => call.CalledTicks);
         _shown = calls.Where(call => configuration.Etcd!.Mix.Users > 0 && call.Request is RangeRequest or WatchRequest)
             .SelectMany(call => call.Responses.Select(response => (call.Server, response)))
             .ToLookup(each => each.Server, each => (each.response.Ticks, each.response.Message.Header.Revision));
@@ -223,9 +224,10 @@ internal sealed class Evidence
 
     private void AddPermission(Exchange call, Timed request, string? refusal, long untilTicks)
     {
-        var isOldToken = call.Login?.Token is { } token && !_tokens.Contains(token);
+        var ttl = _configuration.Etcd!.Limits.TokenTtl;
+        var isOldToken = call.Login?.Token is { } token && _tokens[token].All(asked => untilTicks - asked >= ttl.Ticks);
         // A token ends by the wall clock, which may jump. A malformed request may be refused for either reason.
-        if ((refusal is null && _configuration.Etcd!.Mix.Users == 0)
+        if ((refusal is null && _configuration.Etcd.Mix.Users == 0)
             || (refusal == EtcdError.InvalidToken.Text && (isOldToken || _configuration.Faults.ClockFaults))
             || _rules.IsMalformed(request.Message))
             return;
