@@ -167,6 +167,9 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
         _freeLogBytes = isOneDisk ? null : freeLogBytes - takenByLog;
         _freeBytes = freeBytes - (_taken.All - takenBefore.All) + (isOneDisk ? 0 : takenByLog);
         EstimateAmple();
+        // Only a round would notice that the space has come back.
+        if (!IsAmple)
+            RequestRound();
     }
 
     /// <summary>Lets the log wait until it is worth trying again.</summary>

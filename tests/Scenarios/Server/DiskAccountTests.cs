@@ -108,6 +108,20 @@ public sealed class DiskAccountTests
         Assert.Empty(disk.Gone);
     });
 
+    [Fact]
+    public void A_measurement_that_finds_little_space_wakes_an_idle_node() => Run(async disk =>
+    {
+        var requests = 0;
+        disk.Account.RoundRequested += () => requests++;
+        await disk.Account.MeasureAsync();
+        Assert.Equal(0, requests);
+
+        disk.Needs = new DiskShare { NextBytes = 550 * Megabyte };
+        await disk.Account.MeasureAsync();
+
+        Assert.Equal(1, requests);
+    });
+
     private static void Run(Func<TightDisk, Task> test) => Rig.Run(async rig =>
     {
         var disk = new TightDisk(rig);
