@@ -115,8 +115,8 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     internal CancellationToken Closing => _store.Closing;
 
     /// <summary>
-    /// Ends all operations, then closes the sessions and the connections. This takes one more request and at most a
-    /// quarter of <see cref="ClerkOptions.AttemptTimeout"/>. It does nothing if the loop has stopped.
+    /// Ends all operations, then closes the sessions and the connections. Each step waits for at most a quarter of
+    /// <see cref="ClerkOptions.AttemptTimeout"/>. It does nothing if the loop has stopped.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

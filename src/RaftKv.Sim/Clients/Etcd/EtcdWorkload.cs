@@ -69,7 +69,7 @@ internal sealed class EtcdWorkload : IWorkload
     public bool IsDone { get; private set; }
 
     /// <summary>Leases may have to expire, and a server may take its time to give a call up.</summary>
-    /// <remarks>A store that remembered results fill takes writes only when their sessions have expired.</remarks>
+    /// <remarks>The results in sessions can fill a store. Then writes wait until those sessions expire.</remarks>
     public TimeSpan LongestPause => TimeSpan.FromSeconds(20)
         + (_notes.Members.DoSessionsKeepBallast ? 2 * KvLimits.Default.SessionTimeout : TimeSpan.Zero);
 
