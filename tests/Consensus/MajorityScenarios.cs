@@ -30,6 +30,22 @@ public sealed class MajorityScenarios
     }
 
     [Fact]
+    public void A_change_waits_for_a_voter_that_pauses_and_is_refused_if_its_connection_has_closed()
+    {
+        var cluster = Running(size: 3);
+        cluster.Isolate(2);
+        cluster.Pass(2 * cluster[1].Raft.Options.ElectionTimeout);
+
+        Assert.Equal(ProposalStatus.Busy, cluster.Propose(1, (Demote, 3)).Status);
+        cluster[1].Step(Input.ChangeMembership(1, [new(Demote, Id(3))], force: false, disconnected: [Id(2)]));
+        Assert.Equal(ProposalStatus.Refused, cluster[1].Proposals[^1].Status);
+
+        cluster.Heal();
+        cluster.Heartbeat(1);
+        Assert.Null(cluster.Change(1, (Demote, 3)));
+    }
+
+    [Fact]
     public void A_forced_change_skips_the_majority_check()
     {
         var cluster = Running(size: 3);

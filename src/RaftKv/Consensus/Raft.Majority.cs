@@ -6,6 +6,9 @@ namespace RaftKv.Consensus;
 // be elected after it.
 public sealed partial class Raft
 {
+    // A voter with an open connection may only have paused, as in a garbage collection.
+    private const int TimeoutsUntilVoterIsLost = 3;
+
     /// <summary>Checks that the voters that respond now are a majority before and after the change.</summary>
     private (ProposalStatus Status, string? Reason) RequireMajorities(Configuration next, NodeId[] disconnected)
     {
@@ -19,9 +22,8 @@ public sealed partial class Raft
             var reasons = string.Join(
                 " and ", silent.Select(voter => $"{voter.Name} {WhyAbsent(half, voter, disconnected)}"));
             var them = silent.Length == 1 ? "it" : "them";
-            // Soon after an election, a voter may not have had time to respond. Then the change must wait and is not
-            // refused.
-            var status = silent.Any(IsAwaited) ? ProposalStatus.Busy : ProposalStatus.Refused;
+            var mustWait = silent.Any(voter => IsAwaited(voter, isConnected: !disconnected.Contains(voter)));
+            var status = mustWait ? ProposalStatus.Busy : ProposalStatus.Refused;
             return (status, $"{reasons}; without {them} the {name} configuration has no majority");
         }
 
@@ -49,9 +51,17 @@ public sealed partial class Raft
         return disconnected.Contains(voter) ? "is not connected" : null;
     }
 
-    private bool IsAwaited(NodeId voter) =>
-        Follower(voter) is { Round: 0, IsBlank: false, HasLostEntries: false } follower
-        && SilenceOf(follower) < _options.ElectionTimeout;
+    /// <summary>Whether a silent voter may respond soon. Then a change must wait, and is not refused.</summary>
+    private bool IsAwaited(NodeId voter, bool isConnected)
+    {
+        if (Follower(voter) is not { IsBlank: false, HasLostEntries: false } follower)
+            return false;
+        var silence = SilenceOf(follower);
+        // Soon after an election, a voter may not have had time to respond.
+        if (silence < _options.ElectionTimeout)
+            return follower.Round == 0;
+        return isConnected && silence < _options.ElectionTimeout * TimeoutsUntilVoterIsLost;
+    }
 
     private static string Seconds(TimeSpan time) =>
         time.TotalSeconds.ToString("0.0", CultureInfo.InvariantCulture) + " s";

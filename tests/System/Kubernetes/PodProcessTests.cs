@@ -15,6 +15,9 @@ namespace RaftKv.SystemTests.Kubernetes;
 /// <summary>The real programs, with the probes and addresses that their manifests give them.</summary>
 public sealed partial class PodProcessTests
 {
+    // A change of the members is refused if a voter that it needs has been silent for some election time-outs.
+    private const int ElectionTimeoutMs = 3000;
+
     [Fact]
     public async Task A_node_is_ready_only_with_a_vote_and_founders_are_listed_until_they_change()
     {
@@ -23,7 +26,8 @@ public sealed partial class PodProcessTests
         {
             var flags = member.NodeFlags(cluster.Members);
             await ChildProcess.RunAsync([.. NodeProcess.Program, "init", .. flags]);
-            member.Start([.. NodeProcess.Program, "serve", $"--http-port={member.ClientPort}", .. flags]);
+            string[] serving = [$"--http-port={member.ClientPort}", $"--election-timeout-ms={ElectionTimeoutMs}"];
+            member.Start([.. NodeProcess.Program, "serve", .. serving, .. flags]);
         }
 
         await RequireVoteAsync(cluster, "deploy/kubernetes/raftkv.yaml", pageOfLearner: "/readyz");
@@ -44,7 +48,8 @@ public sealed partial class PodProcessTests
             [
                 "dotnet", SampleRunTests.ProgramOf("samples/Jobs/JobService"), $"--urls=http://{member.ClientAddress}",
                 $"--contentRoot={cluster.Directory}", $"--Jobs:Id={index + 1}", "--Jobs:Start=Init",
-                $"--Jobs:DataDirectory={member.DataDirectory}", .. members,
+                $"--Jobs:DataDirectory={member.DataDirectory}", $"--Jobs:ElectionTimeoutMs={ElectionTimeoutMs}",
+                .. members,
             ]);
         }
 
