@@ -51,8 +51,8 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
     }
 
     /// <summary>Makes a life for this replica. Only the test shows it messages and entries.</summary>
-    public ClusterIncarnation NewIncarnation(IDisk disk) =>
-        new(default, new NodeIdentity([Replica]), Raft, Replica, rig.Platform with { Disk = disk }, hasShards: false);
+    public ClusterIncarnation NewIncarnation(IDisk disk, IncarnationFile stored = default) =>
+        new(stored, new NodeIdentity([Replica]), Raft, Replica, rig.Platform with { Disk = disk }, hasShards: false);
 
     /// <summary>Lets n2 grant all votes.</summary>
     public async Task LeadAsync()

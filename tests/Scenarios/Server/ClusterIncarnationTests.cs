@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Rigs;
 using RaftKv.Server;
+using RaftKv.Storage;
 using RaftKv.Wire;
 using Xunit;
 
@@ -91,6 +92,23 @@ public sealed class ClusterIncarnationTests
             Assert.Equal((IncarnationVerdict.Drop, term), (verdict, lab.Raft.Term));
         });
 
+    [Fact]
+    public void A_founder_with_a_snapshot_of_the_founding_alone_votes_for_a_node_that_has_a_life() =>
+        LabReplica.Run(async (rig, lab) =>
+        {
+            var (candidate, term) = (new NodeId(2), new Term(1));
+            await lab.FollowAsync(new NodeId(3), term);
+            lab.Replica.Snapshots.TakeNow();
+            await rig.SleepAsync(Rig.Moment);
+            Assert.Equal(new SnapshotId(new LogIndex(1), Term.Zero), lab.Raft.Snapshot);
+            var request = new Message(candidate, LabReplica.Self, term, 1, new PreVote(new(3), term));
+            var stamp = IncarnationStamp.Bound(IncarnationStamp.IdFrom(4));
+
+            var verdict = lab.NewIncarnation(rig.NewDisk()).Judge(GroupId.First, request, stamp);
+
+            Assert.Equal(IncarnationVerdict.Pass, verdict);
+        });
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
@@ -98,14 +116,16 @@ public sealed class ClusterIncarnationTests
         LabReplica.Run(async (rig, lab) =>
         {
             var (candidate, term) = (new NodeId(2), new Term(1));
+            await lab.FollowAsync(candidate, term, [1]);
             await lab.FollowAsync(candidate, term);
             lab.Replica.Snapshots.TakeNow();
             await rig.SleepAsync(Rig.Moment);
+            var restored = new IncarnationFile(lab.Raft.Configuration.Founding, Incarnation: 0, lab.Raft.LastIndex);
             var theirs = IncarnationStamp.IdFrom(4);
             var stamp = isCandidateBound ? IncarnationStamp.Bound(theirs) : IncarnationStamp.Proposed(theirs);
             var request = new Message(candidate, LabReplica.Self, term, 1, new RequestVote(new(3), term));
 
-            var verdict = lab.NewIncarnation(rig.NewDisk()).Judge(GroupId.First, request, stamp);
+            var verdict = lab.NewIncarnation(rig.NewDisk(), restored).Judge(GroupId.First, request, stamp);
 
             Assert.Equal(isCandidateBound ? IncarnationVerdict.Drop : IncarnationVerdict.Pass, verdict);
         });

@@ -114,9 +114,11 @@ internal sealed partial class ClusterIncarnation
 
     /// <summary>
     /// Whether the node has nothing but a restored backup. It then elects no node that has an incarnation already,
-    /// because that node may have missed this restore, and would undo it.
+    /// because that node may have missed this restore, and would undo it. A founder may have a snapshot of the entry of
+    /// its founding, too, but only that entry has no term.
     /// </summary>
-    private bool IsJustRestored => _raft.Snapshot.Index == _origin && _raft.LastIndex == _origin;
+    private bool IsJustRestored =>
+        _raft.Snapshot.Index == _origin && _raft.Snapshot.Term > Term.Zero && _raft.LastIndex == _origin;
 
     /// <summary>
     /// Binds the node to the incarnation that a committed entry proposes. The replica waits at that entry until the
