@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Cluster;
@@ -42,6 +43,7 @@ internal sealed class Census
     private readonly HashSet<object> _seen = new(ReferenceEqualityComparer.Instance);
     private readonly Stack<(object Value, FieldInfo? Owner)> _open = [];
     private readonly List<(FieldInfo Owner, int Items)> _collections = [];
+    private FieldInfo? _stoppedReplicaIn;
 
     private Census(params ReadOnlySpan<object?> roots)
     {
@@ -51,20 +53,27 @@ internal sealed class Census
             Visit(next.Value, next.Owner);
     }
 
-    /// <summary>Fails the run if a collection has more items than the machines and the groups explain.</summary>
+    /// <summary>
+    /// Fails the run if a collection has more items than the machines and the groups explain, or if a node keeps the
+    /// replica of a stopped group, and so its whole state.
+    /// </summary>
     public static void RequireNoLeak(SimWorld world, SimCluster cluster)
     {
         foreach (var machine in cluster.Machines.Where(each => each.Node is not null))
         {
             var most = OwnItems + (ItemsPerPeer * (cluster.Machines.Count + machine.Server!.Node.GroupCount));
-            foreach (var (owner, items) in new Census(machine.Node, machine.Services)._collections)
+            var census = new Census(machine.Node, machine.Services);
+            if (census._stoppedReplicaIn is { } field)
+                world.Fail(Leftovers.Property, $"{machine.Address} keeps a stopped replica in {NameOf(field)}");
+            foreach (var (owner, items) in census._collections)
             {
-                var type = owner.DeclaringType!.Name;
-                if (items > most && !_boundedOtherwise.Overlaps([type, $"{type}.{owner.Name}"]))
-                    world.Fail(Leftovers.Property, $"{machine.Address} has {items} items in {type}.{owner.Name}");
+                if (items > most && !_boundedOtherwise.Overlaps([owner.DeclaringType!.Name, NameOf(owner)]))
+                    world.Fail(Leftovers.Property, $"{machine.Address} has {items} items in {NameOf(owner)}");
             }
         }
     }
+
+    private static string NameOf(FieldInfo field) => $"{field.DeclaringType!.Name}.{field.Name}";
 
     private static bool IsOfProduct(Type type) =>
         type.Assembly == typeof(Raft).Assembly || type.Assembly == typeof(EtcdServices).Assembly;
@@ -93,6 +102,8 @@ internal sealed class Census
     private void Visit(object value, FieldInfo? owner)
     {
         var type = value.GetType();
+        if (value is IReplica { IsStopped: true })
+            _stoppedReplicaIn ??= owner;
         // The compiler wraps the items of a collection expression, which never grows.
         if (value is IEnumerable constant && type.Name.StartsWith("<>z__", StringComparison.Ordinal))
             Reach(constant.Cast<object?>().ToArray(), owner);

@@ -241,8 +241,6 @@ public sealed class RaftNode : IDisposable
         var storage = await OpenStorageAsync(options.FirstStart);
         var stored = _options.StoredAs(group, options.Raft.Id);
         var isFirst = group == GroupId.First;
-        if (isFirst)
-            await Lives.TakeBackAsync();
         await _identity.BeforeStartAsync(storage, stored);
         var founds = options.FirstStart.Configuration is not null;
         var hasRun = storage.HasEntries(stored);
@@ -283,15 +281,15 @@ public sealed class RaftNode : IDisposable
             ((IReplica)replica).Gone(NodeId.None);
         Links.DialVotersIfLearner(replica.Raft);
         if (_groups.Count > 1 && _options.SpreadLeaders)
-        {
-            _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each))
-            {
-                LacksDiskSpace = Reports.Disk.Voters.IsShort,
-            };
-        }
-
+            _balance ??= NewBalance();
         return replica;
     }
+
+    // In the method that starts a group, this lambda's closure would keep that group's state after it has stopped.
+    private LeaderBalance NewBalance() => new(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each))
+    {
+        LacksDiskSpace = Reports.Disk.Voters.IsShort,
+    };
 
     /// <summary>Stops a group. Its data stays, and the group can start again.</summary>
     /// <exception cref="IOException">The disk fails. Then the node must stop.</exception>
@@ -372,6 +370,8 @@ public sealed class RaftNode : IDisposable
         try
         {
             await (await _storage!).CloseGroupAsync(_options.StoredAs(group, replica.Raft.Id), entries);
+            if (group == GroupId.First)
+                await Lives.TakeBackAsync();
         }
         catch (ObjectDisposedException) when (_disposed)
         {

@@ -119,6 +119,25 @@ public sealed class OwnGroupTests
             ["group 1: the replica has stopped: no file"], AdministrationService.StatusOf(node, sound).Faults);
     });
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void The_state_of_a_stopped_group_is_garbage(int stopped) => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var states = new List<WeakReference>();
+        for (var group = 0; group < 3; group++)
+            states.Add(await StartWeaklyAsync(node, group));
+        await rig.SleepAsync(TimeSpan.FromSeconds(1));
+
+        await node.StopGroupAsync(new GroupId(stopped));
+        await rig.SleepAsync(TimeSpan.FromSeconds(30));
+        GC.Collect();
+
+        Assert.Equal(Enumerable.Range(0, 3).Select(group => group != stopped), states.Select(state => state.IsAlive));
+    });
+
     [Fact]
     public void A_missing_file_of_a_restore_stops_only_its_group() => Rig.Run(async rig =>
     {
@@ -255,6 +274,13 @@ public sealed class OwnGroupTests
 
     private static Task<Replica<string?>> StartAsync(RaftNode node, int group, FirstStart firstStart) =>
         node.StartGroupAsync(new GroupId(group), OptionsOf(node, firstStart), new TextTable());
+
+    private static async Task<WeakReference> StartWeaklyAsync(RaftNode node, int group)
+    {
+        var state = new TextTable();
+        await node.StartGroupAsync(new GroupId(group), OptionsOf(node, Founds(1)), state);
+        return new WeakReference(state);
+    }
 
     /// <summary>Writes a command, which all these replicas must apply.</summary>
     private static async Task WriteAsync(Rig rig, params Replica<string?>[] replicas)

@@ -19,7 +19,7 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
     private IncarnationFile _stored;
     private IReplica? _firstReplica;
 
-    /// <summary>The part that belongs to the first group, even if that has stopped since.</summary>
+    /// <summary>The part that belongs to the first group, until that has stopped and closed.</summary>
     public ClusterIncarnation? OfFirstGroup { get; private set; }
 
     /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
@@ -63,7 +63,6 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
     /// <summary>Lets the fingerprint and the incarnation outlive the first group, before that is deleted.</summary>
     public async Task OutliveFirstGroupAsync()
     {
-        await TakeBackAsync();
         // A program may delete the group before it starts any.
         var founding = identity.Stored != 0 ? identity.Stored : _stored.Founding;
         if (!IsKept || founding == 0)
