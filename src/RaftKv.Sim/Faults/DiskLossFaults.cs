@@ -19,7 +19,7 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
     /// <summary>Flips a bit in the log of a node that has run, and starts the node again.</summary>
     public static void DamageLog(SimWorld world, SimCluster cluster, Machine victim, IDecisions choose)
     {
-        victim.Host.Crash(isPowerLoss: true);
+        CutPower(victim, choose);
         string[] segments = [.. victim.Files.Names.Where(name => name.StartsWith("wal-", StringComparison.Ordinal))];
         var segment = segments[choose.Choose("segment", segments.Length)];
         var used = victim.Files.Read(segment).AsSpan().LastIndexOfAnyExcept((byte)0) + 1;
@@ -35,6 +35,15 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
     {
         if (configuration.ClusterFaults.DiskLossAfter > TimeSpan.Zero)
             Later(Choose.Exponential("disk loss", configuration.ClusterFaults.DiskLossAfter), () => Begin(Strike));
+    }
+
+    /// <summary>Also a process that has ended leaves unflushed sectors. Their later loss would undo a damage.</summary>
+    private static void CutPower(Machine victim, IDecisions choose)
+    {
+        if (victim.Host.IsRunning)
+            victim.Host.Crash(isPowerLoss: true);
+        else
+            victim.Disk.Volume.LosePower(choose);
     }
 
     private void Strike()
@@ -75,7 +84,7 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
     /// <summary>Stops a node, and starts it again if one of its files has changed.</summary>
     private bool TryMisplaceWrite(Machine victim)
     {
-        victim.Host.Crash(isPowerLoss: true);
+        CutPower(victim, Choose);
         var file = Swarm.Pick<string>(Choose, "file", victim.Files.DataNames);
         if (MisplacedWrite.Strike(victim.Files, file, Choose) is not { } damage)
             return false;

@@ -77,7 +77,8 @@ internal sealed class NodeView(NodeId id)
         && Core.HoldsLease(now);
 
     /// <summary>Whether the node stands for election, or would answer any candidate now.</summary>
-    public bool WouldVote => Core is { IsBlank: false } && Clock?.Invoke() is { } now
+    /// <remarks>A node that has lost its votes may found another cluster. Any vote of it fails another check.</remarks>
+    public bool WouldVote => Core is { IsBlank: false } && !HasLostVotes && Clock?.Invoke() is { } now
         && (Core.Role is Role.PreCandidate or Role.Candidate || !Core.IgnoresCandidates(now));
 
     /// <summary>The term of the entry at <paramref name="index"/>; 0 if the log is shorter.</summary>
