@@ -17,6 +17,7 @@ internal sealed class Conduct
     private long _heardAt;
     private NodeId _heardFrom;
     private long _promisedUntil;
+    private long _absentUntil = long.MinValue;
 
     /// <summary>Call this when the core has started. It may have heard a leader just before.</summary>
     public Conduct(Raft raft, TimeSpan earlierPromise)
@@ -174,6 +175,9 @@ internal sealed class Conduct
                     _promisedUntil = long.MinValue;
                 RequireWholeTimeout();
                 break;
+            case MessageKind.AppendEntries when !hasReplied && isCurrent && _raft.Now < _absentUntil:
+                Require(message.From == _heardFrom, "ignore only the stalled leader that it has left");
+                break;
             case MessageKind.AppendEntries when !hasReplied:
                 Require(HearsLeader(before) && !_raft.IsBlank, "follow an unknown leader while it hears no other");
                 break;
@@ -204,6 +208,8 @@ internal sealed class Conduct
         var mustWait = request.Kind == MessageKind.PreVote && Duties.HasUnflushedVote(_raft);
         var mustReply = !mustWait && (isChosen || isLeaderGone || !(HearsLeader(before) || HasPromised));
         Require(hasReplied == mustReply, "ignore a candidate exactly while it hears a leader or flushes its vote");
+        if (!hasReplied && before.Leader != _raft.Leader)
+            _absentUntil = _raft.Now + (Timeout * CommitWatch.TimeoutsOfAbsence);
         if (_raft.VotedFor == request.From && before.VotedFor != request.From)
             RequireWholeTimeout();
     }

@@ -15,7 +15,7 @@ internal static class Explanations
             if (!IsTrue(notice, raft, before, input))
                 throw Duties.Neglected(raft, $"tell the truth in {notice}");
             if (notice.Kind is QuorumLost or HigherTerm or Transferred or NoVoter or DiskHangs or LeaderSilent
-                or ToldToStand or LeaderGone)
+                or ToldToStand or LeaderGone or LeaderStalled)
                 reasons++;
         }
 
@@ -50,6 +50,8 @@ internal static class Explanations
         LeaderSilent => notice.Value >= raft.Timeout() && notice.Peer != NodeId.None && notice.Peer == before.Leader,
         ToldToStand => input.Message.Kind == MessageKind.TimeoutNow && notice.Peer == before.Leader,
         LeaderGone => notice.Peer != NodeId.None && notice.Peer == before.Leader,
+        LeaderStalled => notice.Value >= raft.Timeout() && notice.Peer == before.Leader
+            && raft.Configuration.IsVoter(input.Message.From),
         EntriesRemoved => notice.Value > before.Commit.Value && notice.Value <= before.Last.Value,
         FollowerSilent => notice.Value >= raft.Timeout() && raft.Configuration.Find(notice.Peer) is not null,
         FollowerNeedsSnapshot or FollowerLostData or FollowerReplicates => notice.Value < raft.Timeout(),

@@ -72,6 +72,12 @@ public enum NoticeKind : byte
 
     /// <summary>This follower looks for a new leader at once, because the peer led and refuses connections.</summary>
     LeaderGone,
+
+    /// <summary>
+    /// This follower looks for a new leader, because the peer has committed nothing for <see cref="Notice.Value"/>
+    /// ticks, and another voter does not hear it.
+    /// </summary>
+    LeaderStalled,
 }
 
 /// <summary>An event that should be explained to operators. It contains data only; the core formats no text.</summary>

@@ -20,6 +20,7 @@ public sealed partial class Raft
 
         Follow(message.From);
         var append = message.AppendEntries;
+        WatchCommits(append);
         if (append.TakesNoLease)
             FollowWithoutLease();
         // During a transfer, the leader's heartbeats name the snapshot.

@@ -30,6 +30,7 @@ public sealed partial class Raft
             return;
         Report(NoticeKind.LoopLate, value: late);
         _durability.RestartClock(now);
+        _commitWatch.Restart(now);
         foreach (var follower in _followers)
             follower.Contact.Heard(now);
     }

@@ -52,6 +52,8 @@ public sealed partial class Raft
     {
         if (message.To != Id)
             return "it is addressed to another id";
+        if (message.Term == Term && _commitWatch.Ignores(message, _now))
+            return "that leader commits nothing, and another voter does not hear it";
         if (!Accepts(message))
             return sender is null ? "the sender is no member here" : "the sender may not send it now";
         if (message.Kind is MessageKind.RequestVote or MessageKind.PreVote && HearsLeader(message, sender))

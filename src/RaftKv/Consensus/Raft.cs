@@ -37,6 +37,7 @@ public sealed partial class Raft
         options.Validate();
         _options = options;
         _electionTimer = new ElectionTimer(options, random);
+        _commitWatch = new CommitWatch(options);
         _now = now;
         _matchOf = voter => MatchIndex(voter).Value;
         _roundOf = voter => voter == Id ? _rounds.Last : Follower(voter)?.Round ?? 0;
@@ -255,6 +256,7 @@ public sealed partial class Raft
         if (WhyIgnored(message, sender) is { } reason)
         {
             NoteRefused(message, reason);
+            LeaveStalledLeader(message);
             return;
         }
 

@@ -13,6 +13,7 @@ public sealed class NoticeLevelTests
     [InlineData(NoticeKind.DiskHangs, LogLevel.Warning)]
     [InlineData(NoticeKind.FollowerSilent, LogLevel.Warning)]
     [InlineData(NoticeKind.FollowerLostData, LogLevel.Warning)]
+    [InlineData(NoticeKind.LeaderStalled, LogLevel.Warning)]
     [InlineData(NoticeKind.Transferred, LogLevel.Information)]
     [InlineData(NoticeKind.LeaderSilent, LogLevel.Information)]
     [InlineData(NoticeKind.FollowerNeedsSnapshot, LogLevel.Information)]

@@ -59,7 +59,8 @@ internal sealed class ReplicaNotices(
         if (notice.Kind == NoticeKind.LoopLate && monitor.IsWarmingUp)
             return;
         var level = notice.Kind is NoticeKind.QuorumLost or NoticeKind.DiskHangs or NoticeKind.LoopLate
-            or NoticeKind.FollowerSilent or NoticeKind.FollowerLostData ? LogLevel.Warning : LogLevel.Information;
+            or NoticeKind.FollowerSilent or NoticeKind.FollowerLostData or NoticeKind.LeaderStalled
+            ? LogLevel.Warning : LogLevel.Information;
         if (!logger.IsEnabled(level))
             return;
         var text = Describe(notice);
@@ -178,6 +179,8 @@ internal sealed class ReplicaNotices(
                 $"steps down: its own disk has not finished a flush for {time}, and no other server took over",
             NoticeKind.LeaderSilent => $"looks for a new leader: {peer} was silent for {time}",
             NoticeKind.LeaderGone => $"looks for a new leader at once: {peer} refuses connections",
+            NoticeKind.LeaderStalled =>
+                $"looks for a new leader: {peer} has committed nothing for {time}, and another voter does not hear it",
             NoticeKind.ToldToStand => $"stands for election: {peer} hands over the leadership",
             NoticeKind.LoopLate => $"was not running: its loop was {time} late",
             NoticeKind.FollowerSilent =>
