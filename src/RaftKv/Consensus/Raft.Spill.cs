@@ -42,13 +42,14 @@ public sealed partial class Raft
     }
 
     /// <summary>
-    /// Whether a follower is absent or far behind, but needs no snapshot from this leader. Another leader would not
-    /// know which entries to keep for it.
+    /// Whether a follower is absent or still catching up, but needs no snapshot from this leader. Another leader
+    /// would not know which entries to keep for it.
     /// </summary>
     internal bool ReliesOnThisLeader(Progress follower, bool isConnected) =>
         TakesEntries(follower) && follower.State != ReplicationState.Snapshot
         && follower.Position is { } position && position >= SendableBase
-        && (position < Log.BaseIndex || !isConnected || IsSilent(follower));
+        && (position < Log.BaseIndex || !isConnected || IsSilent(follower)
+            || !follower.HasCaughtUp(_now, _options.ElectionTimeout.Ticks));
 
     /// <summary>Whether a follower will ask for more of its snapshot.</summary>
     internal bool IsReceivingSnapshot(NodeId id) =>
