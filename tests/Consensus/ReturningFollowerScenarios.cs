@@ -6,23 +6,29 @@ namespace RaftKv.Consensus.Tests;
 
 public sealed class ReturningFollowerScenarios
 {
-    [Fact]
-    public void A_follower_relies_on_its_leader_until_it_has_caught_up_even_if_the_log_has_all_it_needs()
+    private static readonly TimeSpan _timeout = new RaftOptions { Id = Id(1) }.ElectionTimeout;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_follower_that_is_back_relies_on_its_leader_until_it_has_caught_up_but_not_for_ever(bool catchesUp)
     {
         var cluster = TestCluster.Of(3, options => options with { PreVote = true, CheckQuorum = true });
         cluster.Pass(TimeSpan.FromSeconds(1));
         var leader = cluster[1].Raft;
         var third = leader.Followers.Single(follower => follower.Id == Id(3));
-        Assert.False(leader.ReliesOnThisLeader(third, isConnected: true));
+        cluster.Isolate(3);
+        cluster.Propose(1, "a");
+        cluster.Pass(2 * _timeout);
 
         cluster[3].AutoPersist = false;
-        cluster.Propose(1, "a");
-        cluster.Pass(2 * leader.Options.ElectionTimeout);
+        cluster.Heal();
+        cluster.Pass(2 * _timeout);
         Assert.True(leader.ReliesOnThisLeader(third, isConnected: true));
 
-        cluster[3].Persist();
-        cluster.Run();
-        cluster.Heartbeat(1);
+        if (catchesUp)
+            cluster[3].Persist();
+        cluster.Pass(catchesUp ? _timeout : 30 * _timeout);
         Assert.False(leader.ReliesOnThisLeader(third, isConnected: true));
     }
 }

@@ -89,32 +89,108 @@ public sealed class StalledLeaderScenarios
         Assert.Empty(cluster[3].Notices);
     }
 
+    [Theory]
+    [InlineData(3, 1)]
+    [InlineData(5, 2)]
+    public void The_leader_stays_for_reads_if_the_candidates_hear_nothing(int size, int hanging)
+    {
+        var cluster = Led(size, [hanging]);
+        cluster.Lose = message => message.To.Value > (size / 2) + 1;
+
+        cluster.Propose(1, "a");
+        cluster.Pass(20 * _timeout);
+
+        Assert.Equal((Role.Leader, new Term(1)), (cluster[1].Raft.Role, cluster[1].Raft.Term));
+    }
+
     [Fact]
-    public void Patience_doubles_after_a_leave_until_a_commit_is_quick()
+    public void A_follower_that_leaves_stands_before_a_preferred_leader_does_so_again()
+    {
+        var cluster = Led(5, hanging: [], priorityOfOthers: 5);
+        CutFromLeader(cluster, 4, 5);
+        cluster.Pass(10 * _timeout);
+        var isCut = cluster.Lose;
+        // A full disk takes no entries, but still stores a vote.
+        cluster.Lose = message => isCut(message)
+            || message is { To.Value: 2, Kind: MessageKind.AppendEntries, AppendEntries.Entries.IsEmpty: false };
+
+        cluster.Propose(1, "a");
+        cluster.Pass(7 * _timeout);
+
+        Assert.Equal((Role.Leader, new Term(2)), (cluster[3].Raft.Role, cluster[3].Raft.Term));
+    }
+
+    [Fact]
+    public void Two_followers_that_must_both_leave_do_so_although_one_has_a_slow_disk()
+    {
+        var cluster = Led(7, hanging: [5]);
+        for (var write = 0; write < 3; write++)
+        {
+            cluster.Propose(1, "slow");
+            FlushSlowly();
+        }
+
+        Assert.Equal(2, cluster[5].Raft.DiskStretch);
+        cluster[2].AutoPersist = cluster[3].AutoPersist = false;
+        CutFromLeader(cluster, 6, 7);
+        cluster.Propose(1, "a");
+        for (var flush = 0; flush < 45; flush++)
+            FlushSlowly();
+
+        Assert.InRange(cluster[7].Raft.Leader.Value, 4, 7);
+
+        void FlushSlowly()
+        {
+            cluster.Pass(_timeout / 3);
+            cluster[5].Persist();
+            cluster.Run();
+        }
+    }
+
+    [Fact]
+    public void Entries_that_arrive_one_by_one_over_a_narrow_link_show_no_stall()
     {
         var watch = new CommitWatch(new RaftOptions { Id = Id(1) });
-        var (term, commit, now) = (new Term(1), new LogIndex(1), 0L);
+
+        for (var entry = 2; entry < 60; entry++)
+            watch.Heard(new Term(1), Heartbeat(commit: 1, round: 7), new LogIndex(entry), entry * _timeout.Ticks / 3);
+
+        Assert.Equal(0, watch.Stall);
+    }
+
+    [Fact]
+    public void The_successor_of_a_stalled_leader_gets_twice_the_time_until_a_commit_is_quick()
+    {
+        var watch = new CommitWatch(new RaftOptions { Id = Id(1) });
+        var (term, commit, round) = (new Term(1), 1, 0);
 
         Assert.Equal(3, TimeoutsUntilOverdue());
-        watch.Leave(now);
+        watch.Leave(Now());
         term = term.Next;
         Assert.Equal(6, TimeoutsUntilOverdue());
-        commit = commit.Next;
+        commit++;
         Assert.Equal(6, TimeoutsUntilOverdue());
-        watch.Heard(term, commit = commit.Next, commit, now);
-        commit = commit.Next;
+        commit++;
+        Beat();
+        commit++;
         Assert.Equal(3, TimeoutsUntilOverdue());
+
+        long Now() => round * _timeout.Ticks / 4;
+
+        void Beat() => watch.Heard(term, Heartbeat(commit, ++round), new LogIndex(commit + 1), Now());
 
         int TimeoutsUntilOverdue()
         {
-            for (var timeouts = 0; ; timeouts++, now += _timeout.Ticks)
-            {
-                watch.Heard(term, commit, commit.Next, now);
-                if (watch.IsOverdue(term, stretch: 1) || timeouts == 100)
-                    return timeouts;
-            }
+            Beat();
+            var beats = 0;
+            for (; beats < 400 && !watch.IsOverdue(term, stretch: 1); beats++)
+                Beat();
+            return beats / 4;
         }
     }
+
+    private static AppendEntries Heartbeat(int commit, long round) =>
+        new(LogIndex.Zero, Term.Zero, new LogIndex(commit), default, round);
 
     private static TestCluster Stalled()
     {
@@ -134,9 +210,14 @@ public sealed class StalledLeaderScenarios
         (message.From == Id(1) && ids.Contains(message.To.Value))
         || (message.To == Id(1) && ids.Contains(message.From.Value));
 
-    private static TestCluster Led(int size, int[] hanging)
+    private static TestCluster Led(int size, int[] hanging, int priorityOfOthers = RaftOptions.HighestPriority)
     {
-        var cluster = TestCluster.Of(size, options => options with { PreVote = true, CheckQuorum = true });
+        var cluster = TestCluster.Of(size, options => options with
+        {
+            PreVote = true,
+            CheckQuorum = true,
+            ElectionPriority = options.Id == Id(1) ? RaftOptions.HighestPriority : priorityOfOthers,
+        });
         cluster.Pass(TimeSpan.FromSeconds(1));
         cluster.Heartbeat(1);
         for (var id = 1; id <= size; id++)

@@ -60,7 +60,7 @@ internal sealed class Conduct
         }
 
         if (input.Kind == InputKind.Message)
-            Received(input.Message, before, hasReplied: !sent.IsEmpty);
+            Received(input.Message, before, hasReplied: sent is [{ Message.Kind: not MessageKind.PreVote }, ..]);
         if (input.Kind == InputKind.SnapshotRead)
             CheckOldestSnapshot();
         var getsVoteBySnapshot = input.Kind == InputKind.SnapshotStored && before.IsNonVoter
@@ -68,6 +68,10 @@ internal sealed class Conduct
         if (getsVoteBySnapshot || (before.Role == Role.Leader && _raft.Role == Role.Follower))
             RequireWholeTimeout();
     }
+
+    /// <summary>Whether the core may ignore a message, because it has just left that leader for a stall.</summary>
+    public bool HasLeftSenderOf(in Message message) => _raft.Now < _absentUntil
+        && message.Kind == MessageKind.AppendEntries && message.Term == _raft.Term && message.From == _heardFrom;
 
     /// <summary>States the rule that <see cref="IsTrue"/> checks for a message.</summary>
     private static string RuleOf(in Message message) => message.Kind switch
@@ -175,14 +179,17 @@ internal sealed class Conduct
                     _promisedUntil = long.MinValue;
                 RequireWholeTimeout();
                 break;
-            case MessageKind.AppendEntries when !hasReplied && isCurrent && _raft.Now < _absentUntil:
-                Require(message.From == _heardFrom, "ignore only the stalled leader that it has left");
+            case MessageKind.AppendEntries when HasLeftSenderOf(message):
                 break;
             case MessageKind.AppendEntries when !hasReplied:
                 Require(HearsLeader(before) && !_raft.IsBlank, "follow an unknown leader while it hears no other");
                 break;
             case MessageKind.PreVote or MessageKind.RequestVote when isOfMember:
                 CheckCandidate(message, before, hasReplied);
+                break;
+            case MessageKind.PreVoteReply when message.Number == Raft.TrialNumber:
+                if (before.Term == _raft.Term && before.Leader != _raft.Leader)
+                    _absentUntil = _raft.Now + (Timeout * CommitWatch.TimeoutsOfAbsence);
                 break;
             case MessageKind.PreVoteReply when isOfMember:
                 _answered.Add((MessageKind.PreVote, _raft.Term, message.Number, message.From));
@@ -208,8 +215,6 @@ internal sealed class Conduct
         var mustWait = request.Kind == MessageKind.PreVote && Duties.HasUnflushedVote(_raft);
         var mustReply = !mustWait && (isChosen || isLeaderGone || !(HearsLeader(before) || HasPromised));
         Require(hasReplied == mustReply, "ignore a candidate exactly while it hears a leader or flushes its vote");
-        if (!hasReplied && before.Leader != _raft.Leader)
-            _absentUntil = _raft.Now + (Timeout * CommitWatch.TimeoutsOfAbsence);
         if (_raft.VotedFor == request.From && before.VotedFor != request.From)
             RequireWholeTimeout();
     }

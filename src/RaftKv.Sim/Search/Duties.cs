@@ -34,7 +34,8 @@ internal static class Duties
         Explanations.Check(raft, before, input, CollectionsMarshal.AsSpan(effects.Notices)[notices..]);
         if (hasBeaten)
             Explanations.CheckFollowers(raft);
-        if (input.Kind == InputKind.Message && effects.Messages.Count == messages)
+        if (input.Kind == InputKind.Message && effects.Messages.Count == messages
+            && !conduct.HasLeftSenderOf(input.Message))
             Require(raft, !MustReply(raft, input.Message), "answer a member's request");
         if (input.Kind == InputKind.BatchEnd && raft.Role == Role.Leader)
             CheckWindows(raft);

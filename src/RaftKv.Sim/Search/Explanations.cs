@@ -51,7 +51,7 @@ internal static class Explanations
         ToldToStand => input.Message.Kind == MessageKind.TimeoutNow && notice.Peer == before.Leader,
         LeaderGone => notice.Peer != NodeId.None && notice.Peer == before.Leader,
         LeaderStalled => notice.Value >= raft.Timeout() && notice.Peer == before.Leader
-            && raft.Configuration.IsVoter(input.Message.From),
+            && input.Message is { Kind: MessageKind.PreVoteReply, PreVoteReply.Granted: true },
         EntriesRemoved => notice.Value > before.Commit.Value && notice.Value <= before.Last.Value,
         FollowerSilent => notice.Value >= raft.Timeout() && raft.Configuration.Find(notice.Peer) is not null,
         FollowerNeedsSnapshot or FollowerLostData or FollowerReplicates => notice.Value < raft.Timeout(),

@@ -111,6 +111,9 @@ public sealed class Progress
     /// <summary>The <see cref="Input.WindowBytes"/> of the last such read.</summary>
     internal long SpilledWindowBytes { get; set; }
 
+    /// <summary>The last round at which the follower was silent or before the log in memory, in ticks.</summary>
+    internal long FarBehindAt { get; set; } = long.MinValue;
+
     /// <summary>The follower's condition in the leader's last report.</summary>
     internal NoticeKind Condition { get; set; }
 

@@ -30,7 +30,6 @@ public sealed partial class Raft
             return;
         Report(NoticeKind.LoopLate, value: late);
         _durability.RestartClock(now);
-        _commitWatch.Restart(now);
         foreach (var follower in _followers)
             follower.Contact.Heard(now);
     }
@@ -40,6 +39,8 @@ public sealed partial class Raft
     {
         foreach (var follower in _followers)
         {
+            if (IsFarBehind(follower))
+                follower.FarBehindAt = _now;
             var silence = _now - follower.AnsweredAt;
             var condition = silence >= _options.ElectionTimeout.Ticks ? NoticeKind.FollowerSilent
                 : HasLostData(follower) ? NoticeKind.FollowerLostData

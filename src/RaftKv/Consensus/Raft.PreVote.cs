@@ -48,6 +48,8 @@ public sealed partial class Raft
     {
         if (Role == Role.PreCandidate && message.Number == _lastPreElection)
             CountPreVote(message.From, message.PreVoteReply.Granted);
+        else if (message.Number == TrialNumber)
+            OnTrialReply(message.PreVoteReply);
     }
 
     private void CountPreVote(NodeId voter, bool granted)

@@ -11,6 +11,9 @@ public sealed partial class Raft
     /// </summary>
     private const int SilentTimeoutsInCatchUp = 30;
 
+    /// <summary>How long a follower that was far behind may take for the rest, in election time-outs.</summary>
+    private const int TimeoutsToReturn = 30;
+
     private SpilledRange? _spilled;
 
     /// <summary>The last leader that this server has followed since it led itself.</summary>
@@ -48,8 +51,14 @@ public sealed partial class Raft
     internal bool ReliesOnThisLeader(Progress follower, bool isConnected) =>
         TakesEntries(follower) && follower.State != ReplicationState.Snapshot
         && follower.Position is { } position && position >= SendableBase
-        && (position < Log.BaseIndex || !isConnected || IsSilent(follower)
-            || !follower.HasCaughtUp(_now, _options.ElectionTimeout.Ticks));
+        && (!isConnected || IsFarBehind(follower) || IsReturning(follower));
+
+    private bool IsFarBehind(Progress follower) => follower.Position < Log.BaseIndex || IsSilent(follower);
+
+    /// <summary>A follower that is always slow does not count for ever, or its leader could never hand over.</summary>
+    private bool IsReturning(Progress follower) =>
+        follower.FarBehindAt > _now - (_options.ElectionTimeout.Ticks * TimeoutsToReturn)
+        && !follower.HasCaughtUp(_now, _options.ElectionTimeout.Ticks);
 
     /// <summary>Whether a follower will ask for more of its snapshot.</summary>
     internal bool IsReceivingSnapshot(NodeId id) =>

@@ -5,21 +5,38 @@ namespace RaftKv.Consensus;
 // leader for a while, as if its own link were lost, too. So it keeps its promise, and the usual election follows.
 public sealed partial class Raft
 {
+    /// <summary>The number of a pre-vote that a follower sends. It belongs to no pre-election.</summary>
+    internal const long TrialNumber = Message.NoNumber;
+
     private readonly CommitWatch _commitWatch;
 
-    private void WatchCommits(in AppendEntries append) =>
-        _commitWatch.Heard(Term, append.Commit, LogIndex.Min(AgreedIndex, DurableIndex), _now);
+    private bool FollowsStalledLeader =>
+        Role == Role.Follower && Leader != NodeId.None && CanCampaign && _commitWatch.IsOverdue(Term, DiskStretch);
 
-    /// <summary>Leaves a stalled leader if an ignored message shows that another voter looks for a new one.</summary>
-    private void LeaveStalledLeader(in Message ignored)
+    private void WatchCommits(in AppendEntries append) =>
+        _commitWatch.Heard(Term, append, LogIndex.Min(AgreedIndex, DurableIndex), _now);
+
+    /// <summary>
+    /// Asks an ignored candidate whether it would vote for this server. If it could not, because it hears nothing,
+    /// leaving would only cost the cluster a leader that still serves reads.
+    /// </summary>
+    private void TryCandidate(in Message ignored)
     {
-        var isCandidate = ignored.Kind is MessageKind.PreVote or MessageKind.RequestVote && ignored.To == Id
-            && Configuration.IsVoter(ignored.From);
-        var couldElect = Role == Role.Follower && Leader != NodeId.None && CanCampaign;
-        if (!isCandidate || !couldElect || !_commitWatch.IsOverdue(Term, DiskStretch))
+        if (ignored.Kind != MessageKind.PreVote || ignored.Number == TrialNumber || !FollowsStalledLeader)
+            return;
+        var isPossible = Accepts(ignored) && CheckTerms(ignored, ignored.PreVote.LastLogTerm) == default;
+        if (isPossible && Configuration.IsVoter(ignored.From))
+            Send(new Message(Id, ignored.From, Term, TrialNumber, new PreVote(Log.LastIndex, Log.LastTerm)), Gate());
+    }
+
+    private void OnTrialReply(in PreVoteReply reply)
+    {
+        if (!reply.Granted || !FollowsStalledLeader)
             return;
         Report(NoticeKind.LeaderStalled, Leader, _commitWatch.Stall);
         Leader = NodeId.None;
         _commitWatch.Leave(_now);
+        // Whatever the priorities are, this server must stand before that leader can do so again.
+        _electionTimer.StandBy(_now + _options.ElectionTimeout.Ticks);
     }
 }

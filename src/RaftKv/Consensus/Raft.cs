@@ -256,7 +256,7 @@ public sealed partial class Raft
         if (WhyIgnored(message, sender) is { } reason)
         {
             NoteRefused(message, reason);
-            LeaveStalledLeader(message);
+            TryCandidate(message);
             return;
         }
 
