@@ -52,6 +52,20 @@ internal static class SeedChecks
     public static SeedCheck Recovery { get; } = new(
         "recovery", "Simulation.cs", "After the faults, the clients get their answers and the logs agree");
 
+    public static SeedCheck UnderLoad { get; } = new(
+        "catch-up under load", "RecoveryUnderLoad.cs",
+        "After the faults, each member catches up under a light load, and the routine work goes on")
+    {
+        Needs = LoadedRecovery,
+    };
+
+    public static SeedCheck WithoutDirectories { get; } = new(
+        "members without their data", "SupervisedMember.cs",
+        "A member that starts with an empty directory casts no second vote, and founds no second cluster")
+    {
+        Needs = LostDirectories,
+    };
+
     public static SeedCheck Clerks { get; } = new(
         "Clerks against the oracle", "CheckedStore.cs",
         "Each answer, watch event, expiry of a lease and owner of a lock agrees with the oracle")
@@ -127,7 +141,7 @@ internal static class SeedChecks
 
     public static SeedCheck ReplicatedClass { get; } = new(
         "the replicated class", "ClassHistory.cs",
-        "All servers repeat the commands and timers of a class with the same results, also from their files")
+        "Calls are linearizable. All servers repeat the commands and timers with the same results, also from files")
     {
         Needs = Class,
     };
@@ -199,7 +213,7 @@ internal static class SeedChecks
     };
 
     public static SeedCheck Leaks { get; } = new(
-        "leaks", "Census.cs", "At rest, no collection of a node has more items than its machines and groups explain")
+        "leaks", "Census.cs", "At rest, a node has no stopped replica, and no more items than its peers explain")
     {
         DrawnBy = new("a quarter: the focus `parts`", seed => seed.ChecksLeaks),
         Excludes = [new([_operatorWithFlags], "the operator attaches new services to a node for each call")],

@@ -76,6 +76,10 @@ internal sealed class RestartProcedures(Site site)
     public bool Deploy()
     {
         var (cluster, servers) = (site.Cluster, ((ClassWorkload)site.Clients).Servers);
+        // The first version begins with the first command. Clients that give up sooner than a round trip send none.
+        var isUsed = cluster.Nodes.Exists(node => node.Server?.StateMachine.State.Class.IsUsed == true);
+        if (!isUsed && site.Configuration.Workload.OperationTimeout > TimeSpan.Zero)
+            return false;
         // A version that an obstacle has delayed begins only when all members answer.
         if (!HasBegun())
             site.Troubles.HelpLearner();

@@ -124,7 +124,8 @@ internal sealed class CoreCluster
             HasEnded = Checks.LastCommitted > _committedBeforeLastWrite;
             leader.Post(NewWrite(0));
         }
-        else if (Now > _calmFrom + (timeouts * CoreSettings.ElectionTimeoutMs))
+
+        if (!HasEnded && Now > _calmFrom + (timeouts * CoreSettings.ElectionTimeoutMs))
         {
             HasEnded = true;
             if (!HasLostDisk)

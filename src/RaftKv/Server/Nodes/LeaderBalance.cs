@@ -27,7 +27,7 @@ internal sealed class LeaderBalance : IDisposable
 
     // The successors whose priority was too low when they were asked last.
     private readonly HashSet<(GroupId Group, NodeId Successor)> _unwanted = [];
-    private HandOver? _last;
+    private (GroupId Group, NodeId Successor)? _last;
     private int _tries;
     private bool _isDisposed;
 
@@ -60,8 +60,8 @@ internal sealed class LeaderBalance : IDisposable
     private async void OnTimer()
     {
         var next = await ChooseAsync();
-        _tries = next is not null && next == _last ? _tries + 1 : 1;
-        _last = next;
+        _tries = next is not null && (next.Group, next.Successor) == _last ? _tries + 1 : 1;
+        _last = next is null ? null : (next.Group, next.Successor);
         // A successor may hand a group back at once, so each group moves at most once in a round.
         var moved = new HashSet<GroupId>();
         while (next is not null && moved.Add(next.Group) && await TryAsync(next) && next.IsCountKnown)

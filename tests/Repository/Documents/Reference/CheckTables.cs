@@ -12,7 +12,8 @@ internal static class CheckTables
     public static string Into(string page)
     {
         var withChecks = Replace(page, ["check", "demands", "seeds", "left out"], SeedChecks.All.Select(RowOf));
-        return Replace(withChecks, ["property", "checked in"], PropertyIndex.Read().Select(RowOf));
+        var withGuarantees = Replace(withChecks, ["property", "judged by"], GuaranteeChecks.Read().Select(RowOf));
+        return Replace(withGuarantees, ["property", "checked in"], PropertyIndex.Read().Select(RowOf));
     }
 
     private static string Replace(string page, string[] header, IEnumerable<string[]> rows)
@@ -37,17 +38,21 @@ internal static class CheckTables
         return [link, check.Demand, seeds, string.Join("<br>", omissions)];
     }
 
+    private static string[] RowOf((string Property, SeedCheck[] Checks) guarantee) =>
+        [Markdown.Code(guarantee.Property), string.Join("; ", guarantee.Checks.Select(check => check.Name))];
+
     private static string[] RowOf(KeyValuePair<string, SortedSet<string>> property)
     {
         var name = property.Key.Contains('`') ? $"`` {property.Key} ``" : Markdown.Code(property.Key);
         return [name, string.Join(", ", property.Value.Select(ShortNameOf).Select(Markdown.Code))];
     }
 
-    /// <summary>The name of a file, if no other file has it.</summary>
+    /// <summary>The name of a file, if it is the simulator's and no other file has it.</summary>
     private static string ShortNameOf(string file)
     {
         var name = Path.GetFileName(file);
         var isUnique = Repository.Sources.Count(other => Path.GetFileName(other) == name) == 1;
-        return isUnique ? name : file.Replace(PropertyIndex.Simulator, "", StringComparison.Ordinal);
+        var isOfSimulator = file.StartsWith(PropertyIndex.Simulator, StringComparison.Ordinal);
+        return isUnique && isOfSimulator ? name : file.Replace(PropertyIndex.Simulator, "", StringComparison.Ordinal);
     }
 }
