@@ -31,6 +31,29 @@ public sealed class TransferScenarios
     }
 
     [Fact]
+    public void A_transfer_ends_although_its_successor_is_removed_and_the_leader_is_alone()
+    {
+        var cluster = Led(2);
+        cluster[2].AutoPersist = false;
+        cluster.Propose(1, (MemberChangeKind.Remove, 2));
+        cluster.Lose = message => message.Kind == MessageKind.TimeoutNow;
+        cluster[1].Step(Input.Transfer(7, Id(2)));
+        cluster[2].Persist();
+        cluster.Run();
+
+        // The successor's progress extends the transfer beyond the time for which a removed member is informed.
+        cluster.Pass(_timeout / 2);
+        cluster[2].Persist();
+        cluster.Run();
+        cluster.Pass(3 * _timeout);
+
+        Assert.Empty(cluster[1].Raft.Followers);
+        Assert.Equal([new TransferResult(7, TransferStatus.TimedOut)], cluster[1].Transfers);
+        cluster.Propose(1, "a");
+        Assert.Equal(ProposalStatus.Appended, cluster[1].Proposals[^1].Status);
+    }
+
+    [Fact]
     public void A_leader_never_chooses_a_server_without_a_vote()
     {
         var members = new Configuration(

@@ -133,7 +133,7 @@ public sealed partial class Raft
     public long NextDeadline => Role is Role.PreCandidate or Role.Candidate
         ? Math.Min(ElectionDeadline, _repeatVoteRequestsAt)
         : Role != Role.Leader ? CanCampaign || Leader != NodeId.None ? ElectionDeadline : long.MaxValue
-        : _followers.Length == 0 ? long.MaxValue
+        : _followers.Length == 0 && Successor == NodeId.None ? long.MaxValue
         : _isPaced ? Math.Min(_heartbeatDeadline, _pace.OpensAt)
         : _heartbeatDeadline;
 
