@@ -70,6 +70,9 @@ internal sealed class CheckedStore
     {
         var (request, shard) = (call.Request, ShardOf(call.Request));
         var isValid = Oracle.Limits.All(limits => RequestRules.IsValid(request, limits));
+        // The changes of one revision must fit into the memory of the watches.
+        if (refusal is null && request.Operation == KvOperation.Watch && Oracle.Refusals.HasLittleMemory)
+            return;
         if (Users is not null && (refusal is null ? isValid : refusal.Reason == KvReason.PermissionDenied))
         {
             Users.Denied(call, Oracle);

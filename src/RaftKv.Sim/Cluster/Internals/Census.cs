@@ -32,7 +32,7 @@ internal sealed class Census
         "ValueMemory", "ScratchSpace", "ClientSessions", "ClientSession", "Role", "HistoryRetention", "ChangedLeases",
 
         // They have a fixed limit, or their items expire.
-        "StateHashes", "TokenUses", "AcceptedConnections._all", "WaitingWatches._deadlines",
+        "StateHashes", "TokenUses", "AcceptedConnections._all", "WaitingWatches._deadlines", "SnapshotWriter",
 
         // They have an item for each method.
         "EtcdServices._byPath", "MethodGate._passed",
