@@ -29,6 +29,34 @@ public sealed class MembershipRecoveryScenarios
     }
 
     [Fact]
+    public void A_learner_whose_log_blocks_the_only_candidate_leads_until_it_can_hand_over()
+    {
+        var founding = new LogEntry(new(1), Term.Zero, EntryKind.Configuration, Encode(MemberRole.Learner));
+        var committed = new LogEntry(new(2), new Term(1), EntryKind.NoOp, default);
+        var promotion = new LogEntry(new(3), new Term(1), EntryKind.Configuration, Encode(MemberRole.Voter));
+        var ofDeadLeader = new LogEntry(new(3), new Term(2), EntryKind.NoOp, default);
+        var cluster = new TestCluster(
+            Server(1, founding), Server(2, founding, committed, promotion),
+            Server(3, founding, committed, ofDeadLeader), Server(4, founding, committed, ofDeadLeader));
+        cluster.Isolate(3);
+
+        cluster.Pass(8 * cluster[1].Raft.Options.ElectionTimeout);
+
+        var leader = cluster[4].Raft.Leader.Value;
+        Assert.InRange(leader, 1, 2);
+        Assert.Equal("(n1 n2 n3) learners n4", $"{cluster[2].Raft.Configuration}");
+        cluster.Propose(leader, "a");
+        Assert.Equal(cluster[leader].Raft.LastIndex, cluster[leader].Raft.CommitIndex);
+
+        static byte[] Encode(MemberRole role) =>
+            ConfigurationCodec.Encode(new Configuration([.. Voters(3).Members, new Member(Id(4), "n4", role)]));
+
+        static TestServer Server(int id, params LogEntry[] log) => new(
+            id, 0, RecoveredState.Fresh with { Entries = log, HardState = new HardState(new Term(2), NodeId.None) },
+            _ => id << 11, options => options with { PreVote = true, CheckQuorum = true });
+    }
+
+    [Fact]
     public void A_restarted_server_reads_its_configuration_from_snapshot_and_log()
     {
         var cluster = TestCluster.Founded(size: 3, spare: 1);

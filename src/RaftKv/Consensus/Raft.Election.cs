@@ -192,6 +192,7 @@ public sealed partial class Raft
         LeaderChanges++;
         Role = Role.Leader;
         Leader = Id;
+        _blocksElection = false;
         _electionTimer.EndHurry();
         ForgetRemovedMembers();
         _rounds.Restart(_now);
@@ -213,6 +214,7 @@ public sealed partial class Raft
         Role = Role.Follower;
         Leader = _lastLeader = leader;
         _predecessor = leader;
+        _blocksElection = false;
         _lastContact = _lastMessageAt = _now;
         _electionTimer.EndHurry();
         _electionTimer.Restart(_now);

@@ -6,11 +6,31 @@ public sealed partial class Raft
 {
     private const int Kilobyte = 1000;
 
+    private bool _blocksElection;
+
     /// <summary>
     /// The bytes of the snapshot, or else of the committed entries, that the state machine has yet to apply. The driver
     /// measures that before each batch.
     /// </summary>
     internal long UnappliedBytes { get; set; }
+
+    /// <summary>
+    /// Lets this learner stand, because its newer log blocks a candidate that has an uncommitted promotion of it. That
+    /// candidate needs this vote, and the other voters may be behind it, so nobody else could win. As a leader, the
+    /// learner replaces the promotion with its own entries, and hands over at once.
+    /// </summary>
+    private void NoteBlockedCandidate(in PreVote candidate)
+    {
+        var isLearner = Configuration.Find(Id) is { Role: MemberRole.Learner };
+        if (!isLearner || CanCampaign || IsUpToDate(candidate.LastLogIndex, candidate.LastLogTerm))
+            return;
+        // A candidate that ends before this configuration has only missed a demotion.
+        var known = LogIndex.Max(ConfigurationIndex, Snapshot.Index);
+        if (candidate.LastLogIndex <= known || candidate.LastLogTerm < Log.TermAt(known))
+            return;
+        _blocksElection = true;
+        _electionTimer.WaitForRival(_now, DiskStretch);
+    }
 
     private int UnappliedKilobytesOfLearner()
     {

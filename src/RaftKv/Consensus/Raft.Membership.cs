@@ -15,7 +15,7 @@ public sealed partial class Raft
     /// server that is removed by an uncommitted change must still start elections, because it may be the only one that
     /// has this change (dissertation §4.2.2). It does not count its own vote then.
     /// </summary>
-    private bool CanCampaign => _configurations.IsVoter(Id, CommitIndex);
+    private bool CanCampaign => _configurations.IsVoter(Id, CommitIndex) || _blocksElection;
 
     private void OnChangeMembership(long number, IReadOnlyList<MemberChange> changes, bool force, NodeId[] disconnected)
     {

@@ -39,6 +39,8 @@ public sealed partial class Raft
             && IsUpToDate(request.LastLogIndex, request.LastLogTerm);
         if (granted)
             YieldToCandidate();
+        else
+            NoteBlockedCandidate(request);
         Send(new Message(Id, message.From, Term, message.Number, new PreVoteReply(granted)), Gate());
         if (!granted)
             NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));
