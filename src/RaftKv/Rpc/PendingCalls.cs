@@ -65,8 +65,11 @@ internal sealed class PendingCalls(NodePlatform platform, ICallOwner owner) : ID
     /// <summary>Gives a call its result, if it has none yet.</summary>
     public void Complete(ulong correlation, in RpcResult result)
     {
-        if (_calls.Remove(correlation, out var call))
-            call.Complete(result);
+        if (!_calls.Remove(correlation, out var call))
+            return;
+        if (_calls.Count == 0)
+            _deadlines.Clear();
+        call.Complete(result);
     }
 
     /// <summary>Gives all calls the same result, in their order.</summary>
