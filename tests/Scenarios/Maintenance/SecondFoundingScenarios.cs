@@ -45,6 +45,29 @@ public sealed class SecondFoundingScenarios
     });
 
     [Fact]
+    public void Wiped_founders_wait_a_while_for_a_member_that_has_died_as_it_read_its_data() => Run(lab =>
+    {
+        var nodes = lab.FoundWithFlags(3);
+        nodes[2].LosesPower = false;
+        nodes[2].Stop();
+        nodes[2].Begin(platform =>
+        {
+            // This listener answers while a member reads its data.
+            _ = new BlankServer(nodes[2].Options.Node, platform) { HasSeenCluster = true };
+            return Task.CompletedTask;
+        });
+        StartEmpty(nodes[..2]);
+        lab.Sleep(5_000);
+
+        nodes[2].Stop();
+
+        lab.Sleep(1_000);
+        Assert.All(nodes[..2], node => Assert.Empty(node.Files.Names));
+        Assert.Contains(lab.Warnings, line => line.Contains("the return of m3, which was starting"));
+        lab.PutAll(nodes[..2], "of the second cluster");
+    });
+
+    [Fact]
     public void A_proxy_that_accepts_and_closes_does_not_prevent_a_founding() => Run(lab =>
     {
         Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];

@@ -64,8 +64,9 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
             RequireOwnKind(running);
             hasSeenCluster |= running.Length > 0;
             evidence?.Update(answers);
-            var mayFound = !hasSeenCluster && evidence is { ForbidsFounding: false };
-            listener?.HasSeenCluster = !mayFound;
+            var suspectsCluster = hasSeenCluster || evidence is not { ForbidsFounding: false };
+            listener?.HasSeenCluster = suspectsCluster;
+            var mayFound = !suspectsCluster && evidence is { Starting.Count: 0 };
             if (running.Length > 0 && await AskLeaderAsync(calls, running) is { } members)
                 return Enter(members);
             if (listened >= TimeToListen(options) && mayFound && AreEnoughReady(answers))
@@ -204,6 +205,8 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
                 $"an answer of an existing cluster, because {evidence.Describe()} ({told}). Check the names, "
                 + "firewalls and settings with which it reaches that cluster. To create a new, empty cluster instead, "
                 + "stop the old members",
+            { Starting.Count: > 0 } when AreEnoughReady(answers) =>
+                $"the return of {string.Join(", ", evidence.Starting)}, which was starting ({told})",
             _ => $"{(plan.WaitsForAll ? "all" : "a majority of the")} initial members ({told})",
         };
         if (reason != _reason)

@@ -13,12 +13,20 @@ namespace RaftKv.Maintenance;
 /// <param name="lifetime">How long a sign outlasts its cause.</param>
 internal sealed class ClusterEvidence(BlankServer listener, string[] named, TimeProvider time, TimeSpan lifetime)
 {
+    private readonly SortedDictionary<string, long> _startingAt = new(StringComparer.Ordinal);
     private readonly SortedDictionary<string, long> _refusedAt = new(StringComparer.Ordinal);
 
     public bool ForbidsFounding => Callers.Any() || _refusedAt.Count > 0;
 
     /// <summary>Other founders call before their first election, too. That alone is no sign of a cluster.</summary>
     private IEnumerable<string> Callers => listener.BoundCallers.Union(listener.Callers.Except(named));
+
+    /// <summary>The named members whose last answer was that they start. One that has died since may have data.</summary>
+    /// <remarks>
+    /// They are not part of <see cref="ForbidsFounding"/>. A member answers with that as its own start, so two members
+    /// without data would wait for each other for ever.
+    /// </remarks>
+    public IReadOnlyCollection<string> Starting => _startingAt.Keys;
 
     /// <summary>Takes a round of answers. A closed port or connection is no refusal.</summary>
     public void Update(IEnumerable<ServerAnswer> answers)
@@ -28,8 +36,13 @@ internal sealed class ClusterEvidence(BlankServer listener, string[] named, Time
         {
             if (failure is ClerkRefusedException)
                 _refusedAt[address] = time.GetTimestamp();
-            else if (status is not null || HasExpired(address))
+            else if (status is not null || HasExpired(_refusedAt, address))
                 _refusedAt.Remove(address);
+
+            if (status is { IsStarting: true })
+                _startingAt[address] = time.GetTimestamp();
+            else if (status is not null || HasExpired(_startingAt, address))
+                _startingAt.Remove(address);
         }
     }
 
@@ -40,6 +53,6 @@ internal sealed class ClusterEvidence(BlankServer listener, string[] named, Time
         return string.Join(", and ", calls.Concat(refusals));
     }
 
-    private bool HasExpired(string address) =>
-        _refusedAt.TryGetValue(address, out var at) && time.GetElapsedTime(at) > lifetime;
+    private bool HasExpired(SortedDictionary<string, long> signs, string address) =>
+        signs.TryGetValue(address, out var at) && time.GetElapsedTime(at) > lifetime;
 }
