@@ -107,14 +107,17 @@ public sealed partial class Raft
         // may vote, because it may have become a voter without knowing (dissertation §4.2.1).
         var granted = !IsBlank && (VotedFor == NodeId.None || VotedFor == message.From)
             && IsUpToDate(request.LastLogIndex, request.LastLogTerm);
-        if (!granted)
-            NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));
         if (granted)
         {
             VotedFor = message.From;
             // Stop our own candidacy so that it does not compete with the server we vote for.
             Role = Role.Follower;
             _electionTimer.Restart(_now);
+        }
+        else
+        {
+            NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));
+            NoteBlockedCandidate(request.LastLogIndex, request.LastLogTerm);
         }
 
         Send(new Message(Id, message.From, Term, message.Number, new VoteReply(granted)), Gate());

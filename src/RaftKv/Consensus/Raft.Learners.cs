@@ -17,16 +17,20 @@ public sealed partial class Raft
     /// <summary>
     /// Lets this learner stand, because its newer log blocks a candidate that has an uncommitted promotion of it. That
     /// candidate needs this vote, and the other voters may be behind it, so nobody else could win. As a leader, the
-    /// learner replaces the promotion with its own entries, and hands over at once.
+    /// learner replaces the promotion with its own entries, and hands over when they are committed.
     /// </summary>
-    private void NoteBlockedCandidate(in PreVote candidate)
+    /// <remarks>
+    /// It always asks for pre-votes. A learner is refilled after it has lost its disk, so it may have forgotten a term
+    /// that it has led. One voter of that term's majority then tells it.
+    /// </remarks>
+    private void NoteBlockedCandidate(LogIndex lastIndex, Term lastTerm)
     {
         var isLearner = Configuration.Find(Id) is { Role: MemberRole.Learner };
-        if (!isLearner || CanCampaign || IsUpToDate(candidate.LastLogIndex, candidate.LastLogTerm))
+        if (!isLearner || CanCampaign || IsUpToDate(lastIndex, lastTerm))
             return;
         // A candidate that ends before this configuration has only missed a demotion.
         var known = LogIndex.Max(ConfigurationIndex, Snapshot.Index);
-        if (candidate.LastLogIndex <= known || candidate.LastLogTerm < Log.TermAt(known))
+        if (lastIndex <= known || lastTerm < Log.TermAt(known))
             return;
         _blocksElection = true;
         _electionTimer.WaitForRival(_now, DiskStretch);

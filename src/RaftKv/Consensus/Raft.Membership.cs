@@ -94,8 +94,9 @@ public sealed partial class Raft
         {
             Append(EntryKind.Configuration, ConfigurationCodec.Encode(ConfigurationChange.End(Configuration)));
         }
-        else if (HasLostVote)
+        else if (HasLostVote && Log.TermAt(CommitIndex) == Term)
         {
+            // Before a commit of its own term, a learner that leads does not know which voters answer.
             Leave();
         }
         else if (_hasRemovedMembers && _forgetRemovedAt == long.MaxValue)

@@ -40,7 +40,7 @@ public sealed partial class Raft
         if (granted)
             YieldToCandidate();
         else
-            NoteBlockedCandidate(request);
+            NoteBlockedCandidate(request.LastLogIndex, request.LastLogTerm);
         Send(new Message(Id, message.From, Term, message.Number, new PreVoteReply(granted)), Gate());
         if (!granted)
             NoteRefused(message, WhyNoVote(message, request.LastLogIndex, request.LastLogTerm));

@@ -244,7 +244,7 @@ public sealed partial class Raft
             _electionTimer.Restart(_now);
         else if (DiskHangs || KeepsEarlierPromise(_now))
             PostponeElection();
-        else if (_options.PreVote)
+        else if (_options.PreVote || _blocksElection)
             StartPreElection();
         else
             StartElection(isTransfer: false);
