@@ -21,7 +21,7 @@ internal sealed class ClusterEvidence(BlankServer listener, string[] named, Time
     /// <summary>Other founders call before their first election, too. That alone is no sign of a cluster.</summary>
     private IEnumerable<string> Callers => listener.BoundCallers.Union(listener.Callers.Except(named));
 
-    /// <summary>The named members whose last answer was that they start. One that has died since may have data.</summary>
+    /// <summary>The named members that last answered that they start. One that has died since may have data.</summary>
     /// <remarks>
     /// They are not part of <see cref="ForbidsFounding"/>. A member answers with that as its own start, so two members
     /// without data would wait for each other for ever.
