@@ -29,6 +29,9 @@ public sealed class SavedScheduleTests
         { "74d4547", "class" }, { "74d4547", "availability" }, { "74d4547", "directories" },
         { "63d0f2d", "consensus" }, { "63d0f2d", "etcd" }, { "63d0f2d", "operations" }, { "63d0f2d", "operator" },
         { "63d0f2d", "class" }, { "63d0f2d", "availability" }, { "63d0f2d", "directories" }, { "63d0f2d", "crossed" },
+        { "f30f851", "consensus" }, { "f30f851", "etcd" }, { "f30f851", "operations" }, { "f30f851", "operator" },
+        { "f30f851", "class" }, { "f30f851", "availability" }, { "f30f851", "directories" }, { "f30f851", "crossed" },
+        { "f30f851", "embedded" }, { "f30f851", "disks" }, { "f30f851", "shards" }, { "f30f851", "grown" },
     };
 
     [Theory]

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Http.Json;
 using System.Text;
 using System.Text.Json.Nodes;
 using RaftKv.Classes;
@@ -52,6 +53,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("52048eb")]
     [InlineData("74d4547")]
     [InlineData("63d0f2d")]
+    [InlineData("f30f851")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -127,6 +129,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("74d4547", true)]
     [InlineData("63d0f2d", false)]
     [InlineData("63d0f2d", true)]
+    [InlineData("f30f851", false)]
+    [InlineData("f30f851", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
@@ -153,6 +157,37 @@ public sealed class LaterReleasesNodeTests : IDisposable
         using var delivery = await _http.PostAsync(new Uri($"{ClientUrl}/deliveries?seconds=60"), null);
         var job = JsonNode.Parse(await delivery.Content.ReadAsStringAsync())!["job"]!;
         Assert.Equal((40, 2), ((int)job["id"]!, (int)job["attempts"]!));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task The_hosted_state_machine_opens_with_its_payments(bool fromBackup)
+    {
+        Unpack("f30f851-ledger");
+        if (fromBackup)
+        {
+            Directory.Delete(_directory.File("data"), recursive: true);
+            await RunAsync(["snapshot", "restore", _directory.File("ledger.backup"), .. NodeFlags()]);
+        }
+
+        using var node = new ProgramProcess(
+            ["dotnet", SampleRunTests.ProgramOf("samples/Sqlite/LedgerService")],
+            [
+                $"--urls={ClientUrl}", $"--contentRoot={_directory.Path}", "--Raft:Id=1",
+                $"--Raft:DataDirectory={_directory.File("data")}", $"--Raft:Members:1={Address}",
+            ]);
+        await node.PrintsAsync("Application started");
+
+        const string Alice = """{"balance":1275,"payments":50}""";
+        await Eventually.HoldsAsync("the account has all payments", async () =>
+        {
+            using var account = await _http.GetAsync(new Uri($"{ClientUrl}/accounts/alice"));
+            return await account.Content.ReadAsStringAsync() == Alice;
+        });
+        using var retry = JsonContent.Create(new { id = "p50", account = "alice", amount = 50 });
+        using var paid = await _http.PostAsync(new Uri($"{ClientUrl}/payments"), retry);
+        Assert.Equal(Alice, await paid.Content.ReadAsStringAsync());
     }
 
     [Fact]
