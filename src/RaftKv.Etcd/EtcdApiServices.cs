@@ -11,23 +11,27 @@ public static class EtcdApiServices
     /// Lets the server of <c>AddRaftKvServer</c> serve etcd's API on a port of its own. Unless the options have their
     /// own <see cref="EtcdOptions.Tls"/>, that port uses the node's certificates.
     /// </summary>
-    /// <exception cref="ArgumentException">
-    /// An option is out of range, or other machines could reach the port without TLS or <c>AllowPlaintext</c>.
-    /// </exception>
+    /// <remarks>The start fails if other machines could reach the port without TLS or <c>AllowPlaintext</c>.</remarks>
+    /// <exception cref="ArgumentException">An option is out of range.</exception>
     /// <exception cref="InvalidOperationException">The program has no such server, or it has the API.</exception>
     public static IServiceCollection AddEtcdApi(this IServiceCollection services, EtcdOptions options)
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
-        var registered = services.FirstOrDefault(service => service.ServiceType == typeof(HostedStore));
-        if (registered?.ImplementationInstance is not HostedStore { CreateApi: null } store)
+        var registered = services.FirstOrDefault(service => service.ServiceType == typeof(StoreApiRegistration));
+        if (registered?.ImplementationInstance is not StoreApiRegistration { Create: null } api)
             throw new InvalidOperationException("Call AddEtcdApi once, after AddRaftKvServer.");
+        api.Create = store => Create(options, store);
+        return services;
+    }
+
+    private static HostedEtcdApi Create(EtcdOptions options, HostedStore store)
+    {
         var isPlaintext = options.Tls is null && !store.UsesTls;
         if (isPlaintext && !store.AllowsPlaintext && !IPAddress.IsLoopback(options.EndPoint.Address))
             throw new ArgumentException(
                 $"Other machines can reach {options.EndPoint}, and without TLS everybody there could read and change "
                 + "everything. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
-        store.CreateApi = () => new HostedEtcdApi(options, store);
-        return services;
+        return new HostedEtcdApi(options, store);
     }
 }

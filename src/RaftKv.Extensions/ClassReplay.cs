@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Classes;
 using RaftKv.Hosting.Disk;
 using RaftKv.Server;
@@ -9,6 +10,8 @@ namespace RaftKv.Extensions;
 /// the chance and the version that it had on the server. The replay only reads, so the server may still run.
 /// </summary>
 /// <typeparam name="T">The class.</typeparam>
+[RequiresUnreferencedCode(ClassReflection.Reason)]
+[RequiresDynamicCode(ClassReflection.Reason)]
 public sealed class ClassReplay<T> : IDisposable
     where T : class, new()
 {

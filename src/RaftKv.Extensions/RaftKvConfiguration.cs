@@ -16,6 +16,7 @@ public static class RaftKvConfiguration
     /// separates sections like a colon: <c>config/shop/Logging/LogLevel/Default</c>. If several keys name the same
     /// setting, the one that was written last wins.
     /// </summary>
+    /// <remarks>A server of that store must call <c>AddRaftKvServerConfiguration</c> instead.</remarks>
     /// <param name="builder">The configuration.</param>
     /// <param name="endpoints">Comma-separated addresses of servers: <c>10.0.0.1:7001,10.0.0.2:7001</c>.</param>
     /// <param name="prefix">The prefix, for example <c>config/shop/</c>.</param>

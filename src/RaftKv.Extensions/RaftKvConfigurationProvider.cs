@@ -1,200 +1,61 @@
-using System.Text;
 using Microsoft.Extensions.Configuration;
 using RaftKv.Client;
-using RaftKv.KeyValue;
 
 namespace RaftKv.Extensions;
 
-/// <summary>Reads the configuration from the store, and again after each change.</summary>
-internal sealed class RaftKvConfigurationProvider(
-    Clerk clerk, ClerkOptions options, string prefix, OptionalWait? optional, SettingsLog log)
-    : ConfigurationProvider, IDisposable
+/// <summary>Reads the configuration from a store before the host exists, and again after each change.</summary>
+internal sealed class RaftKvConfigurationProvider : ConfigurationProvider, IDisposable
 {
-    /// <summary>Stands for the revision of keys from several shards, which have none in common.</summary>
-    private const long NoCommonRevision = -1;
+    private const string OwnServerAdvice =
+        "If this program is a server of that store, the server starts only after the configuration is built. Then call "
+        + "builder.AddRaftKvServerConfiguration instead of Configuration.AddRaftKv.";
 
-    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(5);
+    private readonly Clerk _clerk;
+    private readonly ClerkOptions _options;
+    private readonly string _prefix;
+    private readonly OptionalWait? _optional;
+    private readonly SettingsWatch _watch;
+    private bool _isWatching;
 
-    private readonly KvScan _range = new() { Prefix = prefix };
-    private readonly CancellationTokenSource _stop = new();
-    private readonly Lock _gate = new();
-    private Task? _watch;
-    private long _reads;
-    private long _shownRead;
-    private List<KvItem> _shown = [];
-    private bool _hasWarnedOfShards;
+    public RaftKvConfigurationProvider(
+        Clerk clerk, ClerkOptions options, string prefix, OptionalWait? optional, SettingsLog log)
+    {
+        (_clerk, _options, _prefix, _optional, Log) = (clerk, options, prefix, optional, log);
+        _watch = new SettingsWatch(clerk, prefix, log, show: data => Data = data, notify: OnReload);
+    }
 
-    public SettingsLog Log => log;
-
-    private bool SpansShards => clerk.HasShards && ShardKeys.AnchorOf(_range) is null;
+    public SettingsLog Log { get; }
 
     public override void Load()
     {
         var revision = 0L;
         try
         {
-            revision = optional is not null && _watch is null
-                ? optional.Read(() => clerk.OnLoopAsync(ReadAsync), prefix, options)
-                : clerk.Block(ReadAsync);
+            revision = _optional is not null && !_isWatching
+                ? _optional.Read(() => _clerk.OnLoopAsync(_watch.ReadAsync), _prefix, _options)
+                : _clerk.Block(_watch.ReadAsync);
         }
-        catch (ClerkException) when (optional is not null)
+        catch (ClerkException) when (_optional is not null)
         {
             // The watch reads the keys as soon as the store answers.
         }
-        catch when (_watch is null)
+        catch (Exception failure) when (!_isWatching)
         {
             // Nobody else disposes a provider that cannot start.
             Dispose();
+            if (failure is ClerkUnavailableException)
+                throw new ClerkUnavailableException($"{failure.Message.TrimEnd('.')}. {OwnServerAdvice}");
             throw;
         }
 
-        // The watch outlives its caller, so it must not inherit the caller's trace.
-        using (ExecutionContext.SuppressFlow())
-            _watch ??= Task.Run(() => WatchAsync(revision));
+        if (!_isWatching)
+            _watch.Start(revision);
+        _isWatching = true;
     }
 
-    /// <summary>Does not wait for the watch, because the caller may be one of its listeners.</summary>
     public void Dispose()
     {
-        _stop.Cancel();
-        clerk.Dispose();
-    }
-
-    private static bool AreEqual(KvItem one, KvItem other) =>
-        one.Key == other.Key && one.Value.Span.SequenceEqual(other.Value.Span);
-
-    /// <summary>Reads all keys, and shows them to the program.</summary>
-    /// <returns>Their revision.</returns>
-    private async Task<long> ReadAsync()
-    {
-        var read = Interlocked.Increment(ref _reads);
-        var (items, revision) = await ScanAsync();
-        var data = new Dictionary<string, string?>(StringComparer.OrdinalIgnoreCase);
-        foreach (var item in items)
-        {
-            var name = Encoding.UTF8.GetString(item.Key.Bytes.Span[_range.Prefix.Length..]).TrimStart('/');
-            data[name.Replace("/", ConfigurationPath.KeyDelimiter, StringComparison.Ordinal)] =
-                Encoding.UTF8.GetString(item.Value.Span);
-        }
-
-        // A reload and the watch may read at the same time. The later one has seen every earlier change.
-        lock (_gate)
-        {
-            if (read > _shownRead)
-                (Data, _shown, _shownRead) = (data, items, read);
-        }
-
-        return revision;
-    }
-
-    /// <summary>Reads the keys, oldest first, so that the newest spelling of a setting wins.</summary>
-    private async Task<(List<KvItem> Items, long Revision)> ScanAsync()
-    {
-        var items = new List<KvItem>();
-        for (var range = _range; ;)
-        {
-            var page = await clerk.ScanAsync(range, _stop.Token);
-            items.AddRange(page.Items);
-            if (page.Next is null)
-                return ([.. items.OrderBy(item => item.ModRevision)], SpansShards ? NoCommonRevision : page.Revision);
-            range = range with { From = page.Next, Revision = page.Revision };
-        }
-    }
-
-    /// <summary>Completes when the store has other keys or values than at a revision.</summary>
-    private async Task AwaitChangeAsync(long revision)
-    {
-        while (true)
-        {
-            var retries = clerk.Retries;
-            var result = await clerk.ExecuteAsync(KvRequest.Watch(_range, revision + 1, Clerk.WatchTurn), _stop.Token);
-            if (result.Events!.Changes.Count > 0)
-                return;
-            if (result.Revision >= revision && clerk.Retries == retries)
-            {
-                revision = result.Events.Revision;
-                continue;
-            }
-
-            // The store may have been restored or founded again. Its revisions then say nothing about our keys.
-            (var items, revision) = await ScanAsync();
-            if (revision == NoCommonRevision || !AreShown(items))
-                return;
-        }
-    }
-
-    /// <summary>Completes when keys that cannot be watched have changed, or can be watched again.</summary>
-    private async Task PollForChangeAsync()
-    {
-        if (!_hasWarnedOfShards)
-        {
-            log.Reload(
-                $"the settings '{prefix}' are in all shards, so they are read every {_pollInterval.Seconds} s, and "
-                + "only while all shards answer. To have them watched, use a prefix with text in braces, such as "
-                + "'{config}/'");
-        }
-
-        _hasWarnedOfShards = true;
-        while (SpansShards)
-        {
-            await Task.Delay(_pollInterval, _stop.Token);
-            var (items, _) = await ScanAsync();
-            if (!AreShown(items))
-                return;
-        }
-    }
-
-    private bool AreShown(List<KvItem> items) => items.SequenceEqual(_shown, EqualityComparer<KvItem>.Create(AreEqual));
-
-    /// <param name="revision">The revision of the present data; 0: nothing has been read yet.</param>
-    private async Task WatchAsync(long revision)
-    {
-        var isFailing = false;
-        while (!_stop.IsCancellationRequested)
-        {
-            try
-            {
-                if (revision == NoCommonRevision)
-                    await PollForChangeAsync();
-                else if (revision != 0)
-                    await AwaitChangeAsync(revision);
-                revision = await ReadAsync();
-                if (isFailing)
-                    log.Reload($"the settings '{prefix}' reload again");
-                isFailing = false;
-                TellListeners();
-            }
-            catch (Exception) when (_stop.IsCancellationRequested)
-            {
-                return;
-            }
-            catch (Exception failure)
-            {
-                // A store that has only forgotten the revision answers the next read.
-                if (!isFailing && failure is not KvRejectedException { Refusal.Reason: KvReason.Compacted })
-                {
-                    isFailing = true;
-                    log.Reload($"cannot reload the settings '{prefix}', and keeps trying: {failure.Message}");
-                }
-
-                revision = 0;
-                await Task.Delay(_pause, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            }
-        }
-    }
-
-    private void TellListeners()
-    {
-        _stop.Token.ThrowIfCancellationRequested();
-        try
-        {
-            OnReload();
-        }
-        catch (AggregateException failure) when (!_stop.IsCancellationRequested)
-        {
-            // The other listeners know of the change.
-            log.Reload($"a listener has failed after a change of the settings '{prefix}': {failure.Flatten().Message}");
-        }
+        _watch.Dispose();
+        _clerk.Dispose();
     }
 }

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -16,6 +17,8 @@ public static class ReplicatedHealthServices
     /// <param name="configuration">The server's section of the configuration.</param>
     /// <param name="failureStatus">What the health check reports when it fails. Default: unhealthy.</param>
     /// <param name="tags">The tags by which an endpoint selects the health check.</param>
+    [RequiresUnreferencedCode(ClassReflection.Reason)]
+    [RequiresDynamicCode(ClassReflection.Reason)]
     public static IServiceCollection AddReplicated<T>(
         this IServiceCollection services, IConfiguration configuration, HealthStatus? failureStatus = null,
         IEnumerable<string>? tags = null)

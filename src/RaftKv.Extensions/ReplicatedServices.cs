@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -23,33 +24,37 @@ public static class ReplicatedServices
     /// <param name="services">The services of a host.</param>
     /// <param name="configuration">
     /// A section with <c>Id</c>, <c>Members</c> and <c>DataDirectory</c>. At a server's first start, it also needs
-    /// <c>Start</c>: <c>Init</c> or <c>Join</c>. With <c>Auto</c>, the settings are the same at every start.
+    /// <c>Start</c>: <c>Init</c> or <c>Join</c>. With <c>Auto</c>, the settings are the same at every start. The
+    /// section is read when the host starts, and a wrong setting ends that start.
     /// </param>
     /// <exception cref="NotSupportedException">A member cannot be replicated; the message names it.</exception>
-    /// <exception cref="ArgumentException">An option is missing or out of range; the message names it.</exception>
-    /// <exception cref="InvalidOperationException">An option is unknown, or has another type.</exception>
-    /// <exception cref="FormatException">An address is not of the form host:port.</exception>
+    [RequiresUnreferencedCode(ClassReflection.Reason)]
+    [RequiresDynamicCode(ClassReflection.Reason)]
     public static IServiceCollection AddReplicated<T>(this IServiceCollection services, IConfiguration configuration)
         where T : class, new() => Add<T>(services, configuration, failureStatus: null, tags: null);
 
+    [RequiresUnreferencedCode(ClassReflection.Reason)]
+    [RequiresDynamicCode(ClassReflection.Reason)]
     internal static IServiceCollection Add<T>(
         IServiceCollection services, IConfiguration configuration, HealthStatus? failureStatus,
         IEnumerable<string>? tags)
         where T : class, new()
     {
-        var options = ServerHostOptions.Read(configuration);
-        var server = options.ToServerOptions(ReplicatedClass.ForServer(typeof(T)));
-        var own = new ServerRegistration(typeof(T).Name, server.ClusterId)
+        ArgumentNullException.ThrowIfNull(configuration);
+        var section = new ServerSection(configuration);
+        var content = new ServerContent(HasStore: true, ReplicatedClass.ForServer(typeof(T)));
+        var own = new ServerRegistration(typeof(T).Name, section)
         {
             FailureStatus = failureStatus,
             Tags = tags,
         };
         var hostOf = ServerRegistration.Add(
-            services, key: typeof(T), own, provider => new ClassRole(options, server, provider));
+            services, key: typeof(T), own,
+            provider => new ClassRole(ServerSetup.Read(section, content, provider), provider));
         services.AddKeyedSingleton(typeof(T), (provider, _) => RaftKvServices.ForContainer(ClerkOf(provider)));
         services.AddSingleton(provider => new ReplicatedClient<T>(ClerkOf(provider))
         {
-            LocalServer = [server.Address],
+            LocalServer = [hostOf(provider).Role.Server.Address],
             Stopping = provider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping,
         });
         return services;

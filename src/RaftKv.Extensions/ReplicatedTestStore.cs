@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.KeyValue;
@@ -10,6 +11,8 @@ public static class ReplicatedTestStore
     /// <summary>Starts a <see cref="TestStore"/> that hosts a new instance of a class.</summary>
     /// <typeparam name="T">The class.</typeparam>
     /// <exception cref="NotSupportedException">A member cannot be replicated; the message names it.</exception>
+    [RequiresUnreferencedCode(ClassReflection.Reason)]
+    [RequiresDynamicCode(ClassReflection.Reason)]
     public static async Task<ReplicatedTestStore<T>> StartAsync<T>()
         where T : class, new() => new(await TestStore.StartAsync(new KvOptions
         {

@@ -1,5 +1,7 @@
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+using Microsoft.Extensions.Options;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
@@ -12,39 +14,35 @@ namespace RaftKv.Extensions;
 /// <summary>Makes a program a server of the store, or of a state machine of its own.</summary>
 /// <remarks>
 /// The server starts and stops with the host, and ends the program after a fault. It logs to the host's loggers, and
-/// has the meter <c>RaftKv</c>. Its health check has the name of its section of the configuration.
+/// has the meter <c>RaftKv</c>. Its health check has the name of its section of the configuration. That
+/// section is read when the host starts, and a wrong setting ends the start with an
+/// <see cref="OptionsValidationException"/>.
 /// </remarks>
 public static class ServerServices
 {
     /// <summary>
     /// Adds a server of the key-value store, and a <see cref="Clerk"/> for it, also as <see cref="IClerk"/>. The server
-    /// stops after the host's other services, so they can still use the store.
+    /// starts as soon as another service of the host needs it, and stops after them all.
     /// </summary>
     /// <param name="services">The services of a host.</param>
     /// <param name="configuration">
     /// A section with <c>Id</c>, <c>Members</c>, <c>DataDirectory</c>, and <c>Start</c> for a first start.
     /// </param>
-    /// <exception cref="ArgumentException">An option is missing or out of range; the message names it.</exception>
-    /// <exception cref="InvalidOperationException">An option is unknown, or the program has a Clerk.</exception>
-    /// <exception cref="FormatException">An address is not of the form host:port.</exception>
+    /// <exception cref="InvalidOperationException">The program has a Clerk already.</exception>
     public static IServiceCollection AddRaftKvServer(this IServiceCollection services, IConfiguration configuration)
     {
-        var options = ServerHostOptions.Read(configuration);
-        if (options.Permissions is not null)
-            throw new ArgumentException("A store has users and roles instead of Permissions. Leave it out.");
-        var server = options.ToServerOptions(hosted: null);
+        ArgumentNullException.ThrowIfNull(configuration);
         if (Has<Clerk>(services))
             throw new InvalidOperationException(
                 "The program has a Clerk already. AddRaftKvServer registers its own, so call it only once, and without "
                 + "AddRaftKv.");
 
-        var store = new HostedStore(
-            HostPort.Parse(server.Address).Host, UsesTls: options.Tls() is not null,
-            ChecksClients: options.ClientCaFile.Length > 0, options.AllowPlaintext);
-        services.AddSingleton(store);
+        var section = new ServerSection(configuration);
+        var api = new StoreApiRegistration();
+        services.AddSingleton(api);
         var hostOf = ServerRegistration.Add(
-            services, key: typeof(Clerk), new(NameOf(configuration, server), server.ClusterId),
-            provider => new StoreRole(options, server, provider, store.CreateApi?.Invoke()));
+            services, key: typeof(Clerk), new(NameOf(section), section),
+            provider => CreateStore(section, api, provider));
         services.AddSingleton(provider => RaftKvServices.ForContainer(((StoreRole)hostOf(provider).Role).Clerk));
         services.AddSingleton<IClerk>(provider => provider.GetRequiredService<Clerk>());
         return services;
@@ -60,9 +58,8 @@ public static class ServerServices
     /// Creates a new, empty state machine for a group, and another one after a repair. The host disposes it.
     /// </param>
     /// <param name="groups">The number of groups, each with its own log and leader. It cannot change later.</param>
-    /// <exception cref="ArgumentException">An option is missing or out of range; the message names it.</exception>
-    /// <exception cref="InvalidOperationException">An option is unknown, or this type of result is taken.</exception>
-    /// <exception cref="FormatException">An address is not of the form host:port.</exception>
+    /// <exception cref="ArgumentException">The number of groups is not positive.</exception>
+    /// <exception cref="InvalidOperationException">This type of result is taken.</exception>
     public static IServiceCollection AddStateMachine<TResult>(
         this IServiceCollection services, IConfiguration configuration,
         Func<IServiceProvider, GroupId, IStateMachine<TResult>> create, int groups = 1)
@@ -79,9 +76,8 @@ public static class ServerServices
     /// Creates a state machine for a group, and another one after a repair. The host disposes it after its last call.
     /// </param>
     /// <param name="groups">The number of groups, each with its own log and leader. It cannot change later.</param>
-    /// <exception cref="ArgumentException">An option is missing or out of range; the message names it.</exception>
-    /// <exception cref="InvalidOperationException">An option is unknown, or this type of result is taken.</exception>
-    /// <exception cref="FormatException">An address is not of the form host:port.</exception>
+    /// <exception cref="ArgumentException">The number of groups is not positive.</exception>
+    /// <exception cref="InvalidOperationException">This type of result is taken.</exception>
     public static IServiceCollection AddAsyncStateMachine<TResult>(
         this IServiceCollection services, IConfiguration configuration,
         Func<IServiceProvider, GroupId, IAsyncStateMachine<TResult>> create, int groups = 1)
@@ -107,31 +103,64 @@ public static class ServerServices
             name, provider => new ServerReadiness(ServerRegistration.AllHosts(provider)), failureStatus: null, tags));
     }
 
+    /// <summary>
+    /// For tests: makes each server of the program the only member of a new cluster, with a free port on the loopback
+    /// address and a temporary directory. The directory is deleted when the server ends. So tests can run in parallel,
+    /// and never touch the data or the cluster that the program's settings name.
+    /// </summary>
+    /// <remarks>
+    /// The servers ignore their settings for members, addresses, the directory, the start, TLS and permissions. All
+    /// other settings apply. It does not matter whether you call this before or after you add the servers.
+    /// </remarks>
+    /// <param name="services">The services of a host.</param>
+    public static IServiceCollection UseTemporaryRaftKvServers(this IServiceCollection services)
+    {
+        services.TryAddTransient(_ => new TemporaryServer());
+        return services;
+    }
+
+    private static StoreRole CreateStore(ServerSection section, StoreApiRegistration api, IServiceProvider provider)
+    {
+        var content = new ServerContent(HasStore: true, HasEtcdApi: api.Create is not null);
+        var setup = ServerSetup.Read(section, content, provider);
+        var store = new HostedStore(
+            HostPort.Parse(setup.Server.Address).Host, UsesTls: setup.Options.Tls() is not null,
+            ChecksClients: setup.Options.ClientCaFile.Length > 0, setup.Options.AllowPlaintext);
+        try
+        {
+            return new StoreRole(setup, provider, api.Create?.Invoke(store));
+        }
+        catch (ArgumentException problem)
+        {
+            throw section.Refusal(problem.Message);
+        }
+    }
+
     private static IServiceCollection AddGroups<TResult>(
         IServiceCollection services, IConfiguration configuration, int count,
         Func<IServiceProvider, GroupId, NodePlatform, IStateMachine<TResult>> create)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1, "groups");
-        var options = ServerHostOptions.Read(configuration);
-        var server = options.ToServerOptions(hosted: null);
+        ArgumentNullException.ThrowIfNull(configuration);
         if (Has<HostedGroups<TResult>>(services))
             throw new InvalidOperationException(
                 $"The program has a state machine with results of type {typeof(TResult).Name} already. Give the second "
                 + "one another type, or use more groups.");
 
-        var name = NameOf(configuration, server);
+        var section = new ServerSection(configuration);
+        var name = NameOf(section);
         var groups = new HostedGroups<TResult>(count);
         services.AddSingleton(groups);
-        ServerRegistration.Add(services, key: groups, new(name, server.ClusterId), provider =>
+        ServerRegistration.Add(services, key: groups, new(name, section), provider =>
         {
+            var setup = ServerSetup.Read(section, new ServerContent(HasStore: false), provider);
             var machines = new GroupMachines<TResult>((group, platform) => create(provider, group, platform));
-            return new MachineRole<TResult>(options, server, provider, name, groups, machines);
+            return new MachineRole<TResult>(setup, provider, name, groups, machines);
         });
         return services;
     }
 
-    private static string NameOf(IConfiguration configuration, KvServerOptions server) =>
-        (configuration as IConfigurationSection)?.Path ?? server.ClusterId;
+    private static string NameOf(ServerSection section) => section.Path ?? section.ClusterId;
 
     private static bool Has<TService>(IServiceCollection services) =>
         services.Any(service => !service.IsKeyedService && service.ServiceType == typeof(TService));

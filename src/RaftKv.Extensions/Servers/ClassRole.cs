@@ -5,13 +5,12 @@ using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
-using RaftKv.Server;
 
 namespace RaftKv.Extensions;
 
 /// <summary>A replicated class in a host. It runs inside a store.</summary>
-internal sealed partial class ClassRole(ServerHostOptions options, KvServerOptions server, IServiceProvider services)
-    : StoreRole(options, server, services, api: null)
+internal sealed partial class ClassRole(ServerSetup setup, IServiceProvider services)
+    : StoreRole(setup, services, api: null)
 {
     private ClassThreads? _threads;
     private Meter? _ownMeter;

@@ -9,9 +9,9 @@ namespace RaftKv.Extensions;
 
 /// <summary>The groups of a user's state machine in a host.</summary>
 internal sealed class MachineRole<TResult>(
-    ServerHostOptions options, KvServerOptions server, IServiceProvider services, string section,
-    HostedGroups<TResult> groups, GroupMachines<TResult> machines)
-    : ServerRole(options, server, services)
+    ServerSetup setup, IServiceProvider services, string section, HostedGroups<TResult> groups,
+    GroupMachines<TResult> machines)
+    : ServerRole(setup, services)
 {
     private readonly CancellationTokenSource _released = new();
     private MachineNode<TResult>? _node;
@@ -50,9 +50,10 @@ internal sealed class MachineRole<TResult>(
         return machines.ReleaseAsync();
     }
 
+    public override void DisposeClients() => groups.End();
+
     public override void Dispose()
     {
-        groups.End();
         _meter?.Dispose();
         _released.Dispose();
     }

@@ -12,9 +12,9 @@ namespace RaftKv.Extensions;
 
 /// <summary>
 /// Runs a server in a .NET host, whatever its <see cref="ServerRole"/> is. It starts and stops like any node.
+/// <see cref="ServerLifecycle"/> calls its start and its stop at most once. They and the disposal may overlap.
 /// </summary>
-internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifetime lifetime)
-    : IHostedLifecycleService, IHealthCheck, IDisposable
+internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifetime lifetime) : IHealthCheck, IDisposable
 {
     /// <summary>A stop takes up to two election time-outs, unless a command holds up the loop.</summary>
     private const int TimeoutsToStop = 10;
@@ -22,13 +22,24 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
     private const ConfigureAwaitOptions Quietly = ConfigureAwaitOptions.SuppressThrowing;
 
     private readonly TaskCompletionSource<Exception> _fault = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly TaskCompletionSource _ending = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    // Guards the creation and the end of the node's machine. The end waits for the loop, so the loop never takes it.
+    private readonly Lock _gate = new();
     private HostedNode? _host;
     private HealthProbe? _health;
-    private IMemberNode? _node;
+    private volatile IMemberNode? _node;
+    private volatile Task? _opening;
+    private Task? _release;
     private bool _waitsForCluster;
-    private volatile bool _isReleased;
+    private bool _isClosed;
+    private volatile bool _hasGivenUpRelease;
+    private volatile bool _isDisposed;
 
     public ServerRole Role { get; } = role;
+
+    /// <summary>Whether the stop or the disposal has begun.</summary>
+    public bool IsEnding => _ending.Task.IsCompleted;
 
     private ServerHostOptions Options => Role.Options;
 
@@ -36,16 +47,22 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
 
     private TimeSpan StopTimeout => Server.Replica.Raft.ElectionTimeout * TimeoutsToStop;
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public async Task StartAsync(CancellationToken cancellationToken)
+    /// <exception cref="OperationCanceledException">The stop or the disposal has begun.</exception>
+    public async Task StartAsync()
     {
-        _host = new HostedNode(Server, Options.DataDirectory, Options.Tls(), Role.Logging, Fail);
-        _host.Certificates?.WarnIfUnfit(hasPeers: Options.Members.Count > 1);
+        lock (_gate)
+        {
+            ThrowIfEnding();
+            _host = new HostedNode(Server, Options.DataDirectory, Options.Tls(), Role.Logging, Fail);
+            _host.Certificates?.WarnIfUnfit(hasPeers: Options.Members.Count > 1);
+        }
+
+        var starting = OnLoopAsync(Options.Start == ServerStart.RecoverWithDataLoss ? RecoverAsync : ServeAsync);
+        await Task.WhenAny(starting, _ending.Task).ConfigureAwait(false);
+        ThrowIfEnding();
         try
         {
-            await OnLoopAsync(Options.Start == ServerStart.RecoverWithDataLoss ? RecoverAsync : ServeAsync)
-                .WaitAsync(cancellationToken).ConfigureAwait(false);
+            await starting.ConfigureAwait(false);
         }
         catch (MissingStorageException missing) when (Options.Start != ServerStart.Auto)
         {
@@ -54,43 +71,42 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
                 + "a cluster that has run. To join a cluster, set it to Join. With Auto, the server asks the others.",
                 missing);
         }
-        catch
-        {
-            // A host does not stop the services of a start that has failed or was cancelled.
-            await ReleaseAsync(cancellationToken).ConfigureAwait(false);
-            throw;
-        }
     }
 
-    public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    /// <summary>Ignores a failure, because <see cref="StoppedAsync"/> hands over again, and reports a fault.</summary>
-    public async Task StoppingAsync(CancellationToken cancellationToken)
+    /// <summary>Ignores a failure, because <see cref="StopAsync"/> hands over again, and reports a fault.</summary>
+    public async Task LeaveAsync(CancellationToken cancellationToken)
     {
-        if (_node is not null && Role.Leave is { } leave && !_fault.Task.IsCompleted)
+        if (_node is not null && Role.Leave is { } leave && !_fault.Task.IsCompleted && !IsEnding)
             await OnLoopAsync(_ => leave()).WaitAsync(StopTimeout, cancellationToken).ConfigureAwait(Quietly);
     }
 
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
     /// <summary>
-    /// Stops the server after all other services. They may have used up the host's time, but a leader must still hand
-    /// over, so this has its own deadline.
+    /// Stops the server, and frees its port and its directory. The other services may have used up the host's time, but
+    /// a leader must still hand over, so this has its own deadline.
     /// </summary>
-    public async Task StoppedAsync(CancellationToken cancellationToken)
+    public async Task StopAsync(CancellationToken cancellationToken)
     {
+        _ending.TrySetResult();
         try
         {
-            await Role.CloseAsync(hasFailed: _fault.Task.IsCompleted).ConfigureAwait(false);
-            if (Interlocked.Exchange(ref _node, null) is not { } node || _fault.Task.IsCompleted)
-                return;
-            var stopping = OnLoopAsync(_ => node.StopAsync());
-            await stopping.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(false);
+            try
+            {
+                await StopNodeAsync().ConfigureAwait(false);
+            }
+            finally
+            {
+                await WaitForReleaseAsync(cancellationToken).ConfigureAwait(false);
+            }
         }
-        finally
+        catch when (_isDisposed)
         {
-            await ReleaseAsync(cancellationToken).ConfigureAwait(false);
+            // The disposal has overtaken this stop, and has left nothing to do.
+            return;
         }
+
+        // A call of the user's code that has not ended may hold up the loop, and its machine is released after it.
+        if (Release().IsCompleted)
+            Close();
     }
 
     public Task<HealthCheckResult> CheckHealthAsync(
@@ -99,23 +115,34 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
     /// <summary>Runs the checks that <c>/readyz</c> of a node runs for this query.</summary>
     public async Task<HealthCheckResult> CheckAsync(HealthCheckContext context, string query)
     {
-        if (_waitsForCluster && !_fault.Task.IsCompleted)
+        if (_waitsForCluster && !_fault.Task.IsCompleted && !IsEnding)
             return context.Failure($"the server of {Role.Name} waits for the other members; see its log");
-        if (_health is null || _fault.Task.IsCompleted)
+        if (_health is null || _fault.Task.IsCompleted || IsEnding)
             return context.Failure($"the server of {Role.Name} does not run");
         var report = await _health.ReadyPageAsync(query).ConfigureAwait(false);
         var failures = report.Results.Where(result => result.Problem is not null).Select(result => result.Failure);
         var conflict = Role.Cluster.Conflict;
         if (!report.IsHealthy)
             return context.Failure(string.Join("; ", failures.Append(conflict).OfType<string>()));
+        if (Role.Missing is { } missing)
+            return context.Failure(missing);
         return conflict is null ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(conflict);
     }
 
     public void Dispose()
     {
-        Role.DisposeClients();
-        Interlocked.Exchange(ref _host, null)?.Dispose();
-        Role.Dispose();
+        _ending.TrySetResult();
+        lock (_gate)
+        {
+            if (_isDisposed)
+                return;
+            _isDisposed = true;
+            // A host disposes its services without a stop if another service fails to start.
+            if (!_hasGivenUpRelease)
+                Task.WaitAny([Release()], StopTimeout);
+            Close();
+            Role.Dispose();
+        }
     }
 
     [LoggerMessage(1, LogLevel.Information, "{Node} of cluster {Cluster} serves {Class} at {Address}")]
@@ -154,7 +181,7 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
         if (plan is null)
         {
             await StartNodeAsync(node, platform);
-            await Role.OpenAsync(_host!, platform);
+            await OpenAsync(platform);
             return;
         }
 
@@ -177,6 +204,9 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
         return node;
     }
 
+    private Task OpenAsync(NodePlatform platform) =>
+        _opening = IsEnding ? Task.CompletedTask : Role.OpenAsync(_host!, platform);
+
     /// <summary>Keeps the server unhealthy until the cluster would notice the loss of its data.</summary>
     private async void WaitForCluster(Task<IMemberNode> starting, NodePlatform platform)
     {
@@ -187,14 +217,14 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
             if (node.First.Raft is { IsBlank: true, Id: var id })
                 LogNoMember(Role.Log, id.Value, Server.Address, groups);
             if (await node.Publisher!.WaitUntilKnownAsync())
-                await Role.OpenAsync(_host!, platform);
+                await OpenAsync(platform);
             Role.Cluster.Update(node);
             _waitsForCluster = false;
         }
         catch (Exception fault)
         {
             // A stop makes the start fail.
-            if (!_isReleased)
+            if (!IsEnding)
                 Fail(fault);
         }
     }
@@ -214,23 +244,62 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
         lifetime.ApplicationStarted.Register(lifetime.StopApplication);
     }
 
-    /// <summary>Waits for a call of the user's code while the host has time left, and at least for a timeout.</summary>
-    private async Task ReleaseAsync(CancellationToken cancellationToken)
+    private async Task StopNodeAsync()
     {
-        if (!Role.NeedsRelease || _isReleased || _host is not { Machine: { Platform.Loop.IsStopped: false } machine })
-            return;
-        _isReleased = true;
-        var releasing = machine.RunAsync(async platform =>
-        {
-            await Role.ReleaseAsync(platform);
-            return true;
-        });
-        await ((Task)releasing).WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(Quietly);
-        await ((Task)releasing).WaitAsync(cancellationToken).ConfigureAwait(Quietly);
-        if (releasing.IsCompleted)
-            await releasing.ConfigureAwait(false);
-        else
+        // A port that is still opening would stay open.
+        if (_opening is { } opening)
+            await opening.WaitAsync(StopTimeout).ConfigureAwait(Quietly);
+        await Role.CloseAsync(hasFailed: _fault.Task.IsCompleted).ConfigureAwait(false);
+        if (_node is { } node && !_fault.Task.IsCompleted)
+            await OnLoopAsync(_ => node.StopAsync()).WaitAsync(StopTimeout).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits for a call of the user's code while the host has time left, and at least for a timeout.</summary>
+    private async Task WaitForReleaseAsync(CancellationToken cancellationToken)
+    {
+        var release = Release();
+        await release.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(Quietly);
+        await release.WaitAsync(cancellationToken).ConfigureAwait(Quietly);
+        _hasGivenUpRelease = !release.IsCompleted;
+        if (_hasGivenUpRelease)
             LogNotDisposed(Role.Log, Role.Name);
+        else
+            await release.ConfigureAwait(false);
+    }
+
+    /// <summary>Begins to dispose the user's objects, unless that has begun.</summary>
+    private Task Release()
+    {
+        lock (_gate)
+        {
+            if (!Role.NeedsRelease || _host is not { Machine: { Platform.Loop.IsStopped: false } machine })
+                return _release ??= Task.CompletedTask;
+            return _release ??= machine.RunAsync(async platform =>
+            {
+                await Role.ReleaseAsync(platform);
+                return true;
+            });
+        }
+    }
+
+    /// <summary>Ends the clients and the loop, and unlocks the directory.</summary>
+    private void Close()
+    {
+        lock (_gate)
+        {
+            if (_isClosed)
+                return;
+            _isClosed = true;
+            Role.DisposeClients();
+            _host?.Dispose();
+            Role.Temporary?.Dispose();
+        }
+    }
+
+    private void ThrowIfEnding()
+    {
+        if (IsEnding)
+            throw new OperationCanceledException($"The server of {Role.Name} was stopped before it had started.");
     }
 
     /// <summary>Runs an action on the loop. A fault may stop the loop, and then the action never ends.</summary>

@@ -1,12 +1,10 @@
 using System.Globalization;
+using System.Reflection;
 using Microsoft.Extensions.Configuration;
-using RaftKv.Client;
-using RaftKv.Consensus;
-using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
+using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
-using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Storage;
 
@@ -34,48 +32,32 @@ internal enum ServerStart
     Auto,
 }
 
-/// <summary>The configuration of a server in a host. Names and defaults are those of <c>raftkv serve</c>.</summary>
-internal sealed class ServerHostOptions
+/// <summary>
+/// The settings of a server in a host: those that <c>raftkv serve</c> has, too, and those of its start and of a class.
+/// </summary>
+internal sealed class ServerHostOptions : ServerSettings
 {
-    /// <summary>One segment of the log has 16 MiB.</summary>
-    private const int LeastHistoryMegabytes = 32;
+    /// <summary>The kept history needs room for two segments of the log.</summary>
+    private const int LeastHistorySegments = 2;
 
     /// <summary>The parts of the log's limit for uncommitted entries, and for those that outlast a snapshot.</summary>
     private const int UncommittedPart = 4, TrailingPart = 8;
+
+    /// <summary>The settings that a state machine has no use for.</summary>
+    private static readonly string[] _ofStore =
+    [
+        nameof(Store), nameof(MaxKeyBytes), nameof(MaxValueBytes), nameof(MaxStoreMegabytes),
+        nameof(MaxHistoryMegabytes), nameof(KeepHistorySeconds), nameof(KeepRevisions), nameof(CompareStatesSeconds),
+        nameof(ValueMemoryMegabytes), nameof(MaxSessions), nameof(SessionTimeoutSeconds),
+    ];
 
     public ServerStart Start { get; set; }
 
     /// <summary>Whether <see cref="ServerStart.Auto"/> founds a cluster only when all members have answered.</summary>
     public bool WaitForAllMembers { get; set; }
 
-    public int Id { get; set; }
-
-    public string ClusterId { get; set; } = RaftKvClient.DefaultClusterId;
-
-    public Dictionary<string, string> Members { get; } = [];
-
-    public string? ListenAddress { get; set; }
-
-    public string DataDirectory { get; set; } = "";
-
-    public string CaFile { get; set; } = "";
-
-    public string CertFile { get; set; } = "";
-
-    public string KeyFile { get; set; } = "";
-
-    public string ClientCaFile { get; set; } = "";
-
     /// <summary>See <see cref="PermissionSettings"/>; <see langword="null"/>: every client may do everything.</summary>
     public IConfigurationSection? Permissions { get; set; }
-
-    public bool AllowPlaintext { get; set; }
-
-    public int ElectionTimeoutMs { get; set; } = 300;
-
-    public int HeartbeatIntervalMs { get; set; } = 75;
-
-    public int SnapshotEveryEntries { get; set; } = 10_000;
 
     /// <summary>The most MiB of memory for the log of each group; 0: all logs share a part of the heap.</summary>
     public int MaxLogMegabytes { get; set; }
@@ -86,85 +68,23 @@ internal sealed class ServerHostOptions
     /// <summary>Whether snapshots and comparisons use a second instance, so that calls do not wait for them.</summary>
     public bool KeepShadow { get; set; }
 
-    /// <summary>Reads the options from a section.</summary>
-    /// <exception cref="InvalidOperationException">An option is unknown, or has another type.</exception>
-    public static ServerHostOptions Read(IConfiguration section)
-    {
-        if (section[nameof(Start)] is { Length: > 0 } start && EnumSetting.Parse(typeof(ServerStart), start) is null)
-            throw new InvalidOperationException(
-                $"Start must be one of {string.Join(", ", Enum.GetNames<ServerStart>())}, but is '{start}'.");
-        RequireKnownKeys(section);
-        var options = new ServerHostOptions();
-        section.Bind(options, binder => binder.ErrorOnUnknownConfiguration = true);
-        options.RestoreDefaults(section);
-        // The binder cannot tell a missing section from an empty one, which admits no client.
-        options.Permissions = section.GetChildren().FirstOrDefault(
-            child => child.Key.Equals(nameof(Permissions), StringComparison.OrdinalIgnoreCase));
-        return options;
-    }
+    /// <summary>All problems of the settings of a server.</summary>
+    /// <param name="content">What the server replicates.</param>
+    /// <param name="isSet">Whether the user has given a setting.</param>
+    public IReadOnlyList<SettingProblem> ProblemsWith(ServerContent content, Func<string, bool> isSet) =>
+        Problems() is [_, ..] problems ? problems : [.. Misfits(content, isSet)];
 
-    /// <summary>The files for TLS; <see langword="null"/> if nothing is encrypted.</summary>
-    public TlsOptions? Tls() => $"{CaFile}{CertFile}{KeyFile}{ClientCaFile}".Length == 0
-        ? null
-        : new TlsOptions { CaFile = CaFile, CertFile = CertFile, KeyFile = KeyFile, ClientCaFile = ClientCaFile };
-
-    public Configuration Founders() => new(Members.Select(
-        member => new Member(IdOf(member.Key), member.Value, MemberRole.Voter)));
-
-    /// <summary>Checks the options, and converts them to those of the library.</summary>
+    /// <summary>Converts settings without <see cref="ProblemsWith">problems</see> to those of the library.</summary>
     /// <param name="hosted">The class; <see langword="null"/> for the store or a state machine.</param>
-    /// <exception cref="ArgumentException">An option is missing or out of range; the message names it.</exception>
-    /// <exception cref="FormatException">An address is not of the form host:port.</exception>
+    /// <exception cref="ArgumentException">The library or the permissions refuse a value.</exception>
     public KvServerOptions ToServerOptions(IHostedClass? hosted)
     {
-        if (Members.FirstOrDefault(member => string.IsNullOrWhiteSpace(member.Value)).Key is { } id)
-            throw new ArgumentException($"Member {id} has no address. Give it one as host:port, or leave it out.");
-        if (WaitForAllMembers && Start == ServerStart.Init)
-            throw new ArgumentException("Start=Init asks no other member, so WaitForAllMembers needs Start=Auto.");
-        foreach (var member in Founders().Members)
-            HostPort.ParseRemote(member.Address);
-        if (!Members.TryGetValue($"{Id}", out var address))
-            throw new ArgumentException($"Id {Id} is not among Members ({string.Join(", ", Members.Keys)}).");
-        if (DataDirectory.Length == 0)
-            throw new ArgumentException("DataDirectory is not set.");
-        if (MaxLogMegabytes < 0)
-            throw new ArgumentException($"MaxLogMegabytes is {MaxLogMegabytes}; it must not be negative.");
-        if (hosted is null && SettingOfClasses() is { } setting)
-            throw new ArgumentException($"{setting} applies only to a replicated class. Leave it out.");
-        if (KeepHistoryMegabytes is not (0 or >= LeastHistoryMegabytes))
-            throw new ArgumentException(
-                $"KeepHistoryMegabytes is {KeepHistoryMegabytes}; it must be 0, or at least {LeastHistoryMegabytes}.");
-        if (KeepShadow && hosted is { Newest.Number: 0 })
-            throw new ArgumentException($"KeepShadow needs a version. Give {hosted.Name} [ClassVersion(1)].");
-        var permissions = Permissions is null ? null : PermissionSettings.Read(Permissions);
-        if (permissions is not null && string.IsNullOrEmpty(ClientCaFile))
-            throw new ArgumentException(
-                "Permissions knows clients by their certificates. Give CaFile, CertFile, KeyFile and ClientCaFile.");
-        Tls()?.Validate();
-        if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListenAddress ?? address).IsLoopback)
-            throw new ArgumentException(
-                $"Other machines can reach {ListenAddress ?? address}, and without TLS everybody there could "
-                + $"{(hosted is null ? "read and change everything" : "call every method")}. Give CaFile, CertFile and "
-                + "KeyFile, or set AllowPlaintext on a trusted network.");
-        var server = new KvServerOptions
+        var server = ToLibraryOptions(joins: Start == ServerStart.Join);
+        server = server with
         {
-            ClusterId = ClusterId,
-            Address = address,
-            ListenAddress = ListenAddress,
-            Replica = new ReplicaOptions
-            {
-                Raft = new RaftOptions
-                {
-                    Id = new NodeId(Id),
-                    ElectionTimeout = TimeSpan.FromMilliseconds(ElectionTimeoutMs),
-                    HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatIntervalMs),
-                },
-                SnapshotEveryEntries = SnapshotEveryEntries,
-                FirstStart = Start == ServerStart.Join ? FirstStart.Joins : FirstStart.Refused,
-            },
-            Storage = new StorageOptions { History = History() },
-            KeyValue = new KvOptions { Class = hosted },
-            Permissions = permissions,
+            Storage = server.Storage with { History = History() },
+            KeyValue = server.KeyValue with { Class = hosted },
+            Permissions = Permissions is null ? null : PermissionSettings.Read(Permissions),
         };
         if (MaxLogMegabytes > 0)
             server = server with { Replica = WithLogLimit(server.Replica, (long)MaxLogMegabytes << 20) };
@@ -172,15 +92,30 @@ internal sealed class ServerHostOptions
         return server;
     }
 
-    private static void RequireKnownKeys(IConfiguration section)
+    /// <summary>Hosts have always accepted any positive id and times, as far as the library does.</summary>
+    protected override IEnumerable<SettingProblem> ProblemsOf(PropertyInfo setting) =>
+        setting.Name is nameof(Id) or nameof(ElectionTimeoutMs) or nameof(HeartbeatIntervalMs)
+        && setting.GetValue(this) is > 0
+            ? []
+            : base.ProblemsOf(setting);
+
+    protected override string? IdProblem(string key) =>
+        int.TryParse(key, CultureInfo.InvariantCulture, out var id) && id > 0
+            ? null
+            : $"'{key}' is no id; ids are numbers from 1 on.";
+
+    protected override IEnumerable<SettingProblem> Conflicts()
     {
-        string[] known = [.. typeof(ServerHostOptions).GetProperties().Select(option => option.Name).Order()];
-        foreach (var setting in section.GetChildren())
-        {
-            if (!known.Contains(setting.Key, StringComparer.OrdinalIgnoreCase))
-                throw new InvalidOperationException(
-                    $"'{setting.Path}' is no setting of a server. The settings are {string.Join(", ", known)}.");
-        }
+        foreach (var problem in base.Conflicts())
+            yield return problem;
+        if (WaitForAllMembers && Start == ServerStart.Init)
+            yield return new(nameof(WaitForAllMembers), "needs Start=Auto, because Start=Init asks no other member.");
+        if (MaxLogMegabytes < 0)
+            yield return new(nameof(MaxLogMegabytes), $"must not be negative, but is {MaxLogMegabytes}.");
+        var least = (int)Math.Ceiling(LeastHistorySegments * (double)SegmentBytes / (1 << 20));
+        if (KeepHistoryMegabytes != 0 && KeepHistoryMegabytes < least)
+            yield return new(
+                nameof(KeepHistoryMegabytes), $"must be 0, or at least {least}, but is {KeepHistoryMegabytes}.");
     }
 
     private static ReplicaOptions WithLogLimit(ReplicaOptions replica, long bytes) => replica with
@@ -193,27 +128,40 @@ internal sealed class ServerHostOptions
         },
     };
 
-    private string? SettingOfClasses() =>
-        KeepShadow ? nameof(KeepShadow)
-        : KeepHistoryMegabytes != 0 ? nameof(KeepHistoryMegabytes)
-        : Start == ServerStart.AcceptReplay ? "Start=AcceptReplay"
-        : null;
-
-    /// <summary>A null means that an option is not set, as for a node. The binder assigns it, or else a zero.</summary>
-    private void RestoreDefaults(IConfiguration section)
+    /// <summary>The settings that do not fit what the server replicates.</summary>
+    private IEnumerable<SettingProblem> Misfits(ServerContent content, Func<string, bool> isSet)
     {
-        var defaults = new ServerHostOptions();
-        foreach (var option in typeof(ServerHostOptions).GetProperties())
-        {
-            if (option.CanWrite && section[option.Name] is null)
-                option.SetValue(this, option.GetValue(defaults));
-        }
+        if (content.Class is null && SettingOfClasses() is { } ofClasses)
+            yield return ofClasses;
+        if (KeepShadow && content.Class is { Newest.Number: 0 } unversioned)
+            yield return new(nameof(KeepShadow), $"needs a version. Give {unversioned.Name} [ClassVersion(1)].");
+        foreach (var setting in _ofStore.Where(setting => !content.HasStore && isSet(setting)))
+            yield return new(setting, "applies only to a store, and a state machine has none. Leave it out.");
+        foreach (var problem in content is { HasStore: true, HasEtcdApi: false } ? AlarmsWithout("AddEtcdApi") : [])
+            yield return problem;
+        if (Permissions is not null && content is { HasStore: true, Class: null })
+            yield return new(nameof(Permissions), "a store has users and roles instead. Leave it out.");
+        else if (Permissions is not null && ClientCaFile.Length == 0)
+            yield return new(
+                nameof(Permissions),
+                "knows clients by their certificates. Give CaFile, CertFile, KeyFile and ClientCaFile.");
+        if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListensAt()).IsLoopback)
+            yield return new(
+                ListenAddress.Length > 0 ? nameof(ListenAddress) : $"{nameof(Members)}:{Id}",
+                $"other machines can reach {ListensAt()}, and without TLS everybody there could "
+                + $"{(content.Class is null ? "read and change everything" : "call every method")}. Give CaFile, "
+                + "CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
+    }
+
+    private SettingProblem? SettingOfClasses()
+    {
+        const string Advice = "applies only to a replicated class. Leave it out.";
+        return KeepShadow ? new(nameof(KeepShadow), Advice)
+            : KeepHistoryMegabytes != 0 ? new(nameof(KeepHistoryMegabytes), Advice)
+            : Start == ServerStart.AcceptReplay ? new(nameof(Start), $"{Start} {Advice}")
+            : null;
     }
 
     private HistoryOptions? History() =>
         KeepHistoryMegabytes == 0 ? null : new(new HistoryFolder(DataDirectory), (long)KeepHistoryMegabytes << 20);
-
-    private static NodeId IdOf(string key) => int.TryParse(key, CultureInfo.InvariantCulture, out var id) && id > 0
-        ? new NodeId(id)
-        : throw new ArgumentException($"'{key}' in Members is no id; ids are numbers from 1 on.");
 }

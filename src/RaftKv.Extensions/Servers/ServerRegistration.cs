@@ -6,12 +6,12 @@ using Microsoft.Extensions.Logging;
 namespace RaftKv.Extensions;
 
 /// <summary>A <see cref="ServerHost"/> among the services of a program.</summary>
-internal sealed partial class ServerRegistration(string name, string clusterId)
+internal sealed partial class ServerRegistration(string name, ServerSection section)
 {
     /// <summary>The name of its health check.</summary>
     public string Name { get; } = name;
 
-    public string ClusterId { get; } = clusterId;
+    public string ClusterId => section.ClusterId;
 
     /// <summary>The status of a failed health check; <see langword="null"/>: unhealthy.</summary>
     public HealthStatus? FailureStatus { get; init; }
@@ -30,16 +30,19 @@ internal sealed partial class ServerRegistration(string name, string clusterId)
             WarnOfSharedId(own, provider.GetServices<ServerRegistration>(), role.Log);
             return new ServerHost(role, provider.GetRequiredService<IHostApplicationLifetime>());
         });
-        services.AddSingleton<IHostedService>(HostOf);
+        services.AddSingleton<IHostedService>(provider => new ServerLifecycle(HostOf(provider)));
         services.AddHealthChecks().Add(new(own.Name, HostOf, own.FailureStatus, own.Tags));
         return HostOf;
 
         ServerHost HostOf(IServiceProvider provider) => provider.GetRequiredKeyedService<ServerHost>(key);
     }
 
+    public static ServerHost[] HostsOf(IServiceProvider provider) =>
+        [.. provider.GetKeyedServices<ServerHost>(KeyedService.AnyKey)];
+
     /// <exception cref="InvalidOperationException">The program has no server.</exception>
     public static ServerHost[] AllHosts(IServiceProvider provider) =>
-        provider.GetKeyedServices<ServerHost>(KeyedService.AnyKey).ToArray() is [_, ..] hosts
+        HostsOf(provider) is [_, ..] hosts
             ? hosts
             : throw new InvalidOperationException(
                 "This program has no server. Call AddRaftKvServer, AddStateMachine or AddAsyncStateMachine, too.");

@@ -12,9 +12,10 @@ namespace RaftKv.Extensions;
 /// A <see cref="ServerHost"/> serves one role: a store, a class or a state machine. The host calls the methods in their
 /// order here, and those with a platform on the node's loop.
 /// </summary>
-internal abstract class ServerRole(ServerHostOptions options, KvServerOptions server, IServiceProvider services)
-    : IDisposable
+internal abstract class ServerRole(ServerSetup setup, IServiceProvider services) : IDisposable
 {
+    private readonly TaskCompletionSource _needed = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
     /// <summary>Names the content in messages.</summary>
     public abstract string Name { get; }
 
@@ -24,11 +25,19 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
     /// <summary>Prepares the stop on the loop, while the host's other services still run. It may be absent.</summary>
     public virtual Func<Task>? Leave => null;
 
-    public ServerHostOptions Options { get; } = options;
+    /// <summary>Completes when the program waits for a cluster that may lack this server.</summary>
+    public Task Needed => _needed.Task;
 
-    public KvServerOptions Server { get; } = server;
+    /// <summary>What the program still lacks to serve, although the node may be healthy.</summary>
+    public virtual string? Missing => null;
 
-    public OwnCluster Cluster { get; } = new(options.DataDirectory);
+    public ServerHostOptions Options { get; } = setup.Options;
+
+    public KvServerOptions Server { get; } = setup.Server;
+
+    public TemporaryServer? Temporary { get; } = setup.Temporary;
+
+    public OwnCluster Cluster { get; } = new(setup.Options.DataDirectory);
 
     public ILoggerFactory Logging { get; } = services.GetRequiredService<ILoggerFactory>();
 
@@ -56,10 +65,11 @@ internal abstract class ServerRole(ServerHostOptions options, KvServerOptions se
     public virtual Task ReleaseAsync(NodePlatform platform) => Task.CompletedTask;
 
     /// <summary>Ends the role's clients at once, while the loop still runs.</summary>
-    public virtual void DisposeClients()
-    {
-    }
+    public abstract void DisposeClients();
 
     /// <summary>Frees the rest, after the loop has stopped.</summary>
     public abstract void Dispose();
+
+    /// <summary>Completes <see cref="Needed"/>. Any thread may call it.</summary>
+    protected void Need() => _needed.TrySetResult();
 }

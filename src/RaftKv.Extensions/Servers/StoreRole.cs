@@ -1,6 +1,8 @@
+using System.Collections.Concurrent;
 using RaftKv.Client;
 using RaftKv.Hosting.Nodes;
 using RaftKv.Maintenance;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;
 
@@ -13,17 +15,18 @@ internal class StoreRole : ServerRole
     private StoreNode? _store;
     private KvServerMeter? _meter;
 
-    public StoreRole(ServerHostOptions options, KvServerOptions server, IServiceProvider services, IStoreApi? api)
-        : base(options, server, services)
+    public StoreRole(ServerSetup setup, IServiceProvider services, IStoreApi? api)
+        : base(setup, services)
     {
         _api = api;
         var client = new ClerkOptions
         {
-            ClusterId = server.ClusterId,
-            Endpoints = [.. options.Members.Values],
-            Tls = options.Tls(),
+            ClusterId = Server.ClusterId,
+            Endpoints = [.. Options.Members.Values],
+            Tls = Options.Tls(),
             Founding = () => Cluster.Life.Founding,
             Incarnation = () => Cluster.Life.Incarnation,
+            RoundFailed = Need,
         };
         Clerk = RaftKvClient.Connect(client, Logging);
     }
@@ -32,6 +35,16 @@ internal class StoreRole : ServerRole
 
     /// <summary>The program's own client. Other clusters than that of its server refuse it.</summary>
     public Clerk Clerk { get; }
+
+    /// <summary>The memory for values; <see langword="null"/>: they all stay in memory.</summary>
+    public ValueMemory? Values { get; private set; }
+
+    /// <summary>The prefixes of the program's configuration that come from this store.</summary>
+    public ConcurrentBag<SettingsWatch> Settings { get; } = [];
+
+    public override string? Missing => Settings.FirstOrDefault(each => !each.Loaded.IsCompleted) is { } absent
+        ? $"the settings '{absent.Prefix}' are not loaded yet"
+        : null;
 
     public override Task RecoverAsync(ServerRecovery recovery, NodePlatform platform) => recovery.RecoverStoreAsync();
 
@@ -48,6 +61,13 @@ internal class StoreRole : ServerRole
 
     public override async Task<IMemberNode> StartAsync(HostedNode host, StoreNodeOptions node, NodePlatform platform)
     {
+        if (Options.ValueMemoryMegabytes > 0)
+        {
+            Values = new ValueMemory((long)Options.ValueMemoryMegabytes << 20, host.Machine.CreateScratchFile);
+            var store = node.Server.KeyValue with { ValueMemory = Values };
+            node = node with { Server = node.Server with { KeyValue = store } };
+        }
+
         _store = await host.StartAsync(node, platform);
         _meter = new KvServerMeter(_store.Server, Meters, _store.Shards is { } shards ? shards.Sample : null);
         return _store;
@@ -58,6 +78,7 @@ internal class StoreRole : ServerRole
 
     public override async Task CloseAsync(bool hasFailed)
     {
+        EndSettings();
         await Clerk.DisposeAsync().ConfigureAwait(false);
         if (_api is not null && !hasFailed)
             await _api.StopAsync().ConfigureAwait(false);
@@ -65,9 +86,17 @@ internal class StoreRole : ServerRole
 
     public override void DisposeClients()
     {
+        EndSettings();
         Clerk.Dispose();
         _api?.Dispose();
     }
 
     public override void Dispose() => _meter?.Dispose();
+
+    /// <summary>A watch would take the end of the Clerk for a failure of the store.</summary>
+    private void EndSettings()
+    {
+        foreach (var watch in Settings)
+            watch.Dispose();
+    }
 }

@@ -1,6 +1,5 @@
 using RaftKv.Etcd;
 using RaftKv.Hosting.Sockets;
-using RaftKv.Rpc;
 
 namespace RaftKv.Node.Startup;
 
@@ -12,8 +11,6 @@ namespace RaftKv.Node.Startup;
 /// <param name="InMemory">The connections of one port that fit into the memory.</param>
 internal readonly record struct ConnectionCapacity(int Handles, int InMemory)
 {
-    private static readonly RpcOptions _defaults = new();
-
     /// <summary>The room in this process.</summary>
     public static ConnectionCapacity OfProcess => new(FileHandles.ForClients, EtcdOptions.ConnectionsInMemory);
 
@@ -26,15 +23,7 @@ internal readonly record struct ConnectionCapacity(int Handles, int InMemory)
         return Math.Min(wanted, EtcdOptions.ConnectionsWithin(Handles));
     }
 
-    /// <summary>The settings of the node's own port. A long election time-out says that the network is slow.</summary>
-    public RpcOptions ForNodePort(NodeOptions options)
-    {
-        var elections = 2 * TimeSpan.FromMilliseconds(options.ElectionTimeoutMs);
-        return _defaults with
-        {
-            MaxConnections = Math.Clamp(Handles - ForEtcd(options), EtcdOptions.FewestConnections, InMemory),
-            StallTimeout = new TimeSpan(
-                Math.Clamp(elections.Ticks, _defaults.StallTimeout.Ticks, _defaults.IdleTimeout.Ticks)),
-        };
-    }
+    /// <summary>The most connections of the node's own port.</summary>
+    public int ForNodePort(NodeOptions options) =>
+        Math.Clamp(Handles - ForEtcd(options), EtcdOptions.FewestConnections, InMemory);
 }

@@ -21,11 +21,15 @@ internal interface IStoreApi : IDisposable
 }
 
 /// <summary>The registration of a hosted store, to which an <see cref="IStoreApi"/> can be added.</summary>
+internal sealed class StoreApiRegistration
+{
+    /// <summary>Called at the start. It throws an <see cref="ArgumentException"/> for unfit settings.</summary>
+    public Func<HostedStore, IStoreApi>? Create { get; set; }
+}
+
+/// <summary>The settings of a hosted store that its <see cref="IStoreApi"/> needs.</summary>
 /// <param name="Host">The host name of the node.</param>
 /// <param name="UsesTls">Whether the node has certificates.</param>
 /// <param name="ChecksClients">Whether the node's TLS refuses clients without a trusted certificate.</param>
 /// <param name="AllowsPlaintext">Whether a port without TLS may listen for other machines.</param>
-internal sealed record HostedStore(string Host, bool UsesTls, bool ChecksClients, bool AllowsPlaintext)
-{
-    public Func<IStoreApi>? CreateApi { get; set; }
-}
+internal sealed record HostedStore(string Host, bool UsesTls, bool ChecksClients, bool AllowsPlaintext);

@@ -19,12 +19,12 @@ public sealed class ConnectionCapacityTests
         var room = new ConnectionCapacity(handles, inMemory);
 
         Assert.Equal(etcd, room.ForEtcd(options));
-        Assert.Equal(node, room.ForNodePort(options).MaxConnections);
+        Assert.Equal(node, room.ForNodePort(options));
     }
 
     [Fact]
     public void Without_an_etcd_port_the_node_port_gets_all_handles() =>
-        Assert.Equal(5_000, new ConnectionCapacity(5_000, 8_192).ForNodePort(new NodeOptions()).MaxConnections);
+        Assert.Equal(5_000, new ConnectionCapacity(5_000, 8_192).ForNodePort(new NodeOptions()));
 
     [Theory]
     [InlineData(300, 10)]
@@ -32,7 +32,9 @@ public sealed class ConnectionCapacityTests
     [InlineData(3_600_000, 600)]
     public void A_connection_may_stall_for_two_election_time_outs(int electionMs, int seconds)
     {
-        var rpc = new ConnectionCapacity(5_000, 8_192).ForNodePort(new NodeOptions { ElectionTimeoutMs = electionMs });
+        var options = new NodeOptions { Id = 1, Members = { ["1"] = "a:1" }, ElectionTimeoutMs = electionMs };
+
+        var rpc = options.ToServerOptions().Rpc;
 
         Assert.Equal(TimeSpan.FromSeconds(seconds), rpc.StallTimeout);
     }

@@ -1,5 +1,7 @@
 using System.Text;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
@@ -120,7 +122,8 @@ public sealed class ClassPermissionTests
     [InlineData("true", "ca", "must have the lists")]
     [InlineData("""{ "Query": [{ "Name": "board" }] }""", "ca", "Permissions:Query:0 must be the common name")]
     public void A_wrong_setting_is_named(string json, string clientCa, string reason) => Assert.Contains(
-        reason, Assert.Throws<ArgumentException>(() => Read(json, clientCa)).Message, StringComparison.Ordinal);
+        reason, Assert.Throws<OptionsValidationException>(() => Read(json, clientCa)).Message,
+        StringComparison.Ordinal);
 
     private static KvRequest RequestOf(KvOperation operation) => operation switch
     {
@@ -141,11 +144,14 @@ public sealed class ClassPermissionTests
         using var json = new MemoryStream(Encoding.UTF8.GetBytes($$"""
             {
               "Id": 1, "Members": { "1": "127.0.0.1:1" }, "DataDirectory": "data",
-              "CaFile": "nodes", "ClientCaFile": "{{clientCa}}", "Permissions": {{permissions}}
+              "CaFile": "nodes", "CertFile": "node", "KeyFile": "key",
+              "ClientCaFile": "{{clientCa}}", "Permissions": {{permissions}}
             }
             """));
         var section = new ConfigurationBuilder().AddJsonStream(json).Build();
-        return ServerHostOptions.Read(section).ToServerOptions(_code).Permissions!;
+        using var services = new ServiceCollection().BuildServiceProvider();
+        var content = new ServerContent(HasStore: true, _code);
+        return ServerSetup.Read(new ServerSection(section), content, services).Server.Permissions!;
     }
 
     /// <summary>Runs a test whose clients have a certificate with a name. No list has the servers.</summary>

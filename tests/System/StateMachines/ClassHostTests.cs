@@ -8,6 +8,7 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Microsoft.Extensions.Options;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
@@ -303,20 +304,19 @@ public sealed class ClassHostTests : IDisposable
     }
 
     [Theory]
-    [InlineData("Id=7", "Id 7 is not among Members")]
+    [InlineData("Id=7", "Id: 7 is not among Members")]
     [InlineData("DataDir=x", "DataDir")]
-    [InlineData("Members:one=127.0.0.1:1", "'one' in Members")]
+    [InlineData("Members:one=127.0.0.1:1", "Members: 'one' is no id")]
     [InlineData("ListenAddress=0.0.0.0:7001", "without TLS")]
     [InlineData("KeepHistoryMegabytes=1", "at least 32")]
-    [InlineData("KeepShadow=true", "KeepShadow needs a version")]
+    [InlineData("KeepShadow=true", "KeepShadow: needs a version")]
     [InlineData("CertFile=x", "CaFile")]
     [InlineData("Start=Init, Join", "Start must be one of")]
     [InlineData("Start=17", "Start must be one of")]
-    [InlineData("Members:2=", "Member 2 has no address")]
-    public void A_wrong_option_is_named(string option, string reason) => Assert.Contains(
+    [InlineData("Members:2=", "Members: member 2")]
+    public async Task A_wrong_option_is_named(string option, string reason) => Assert.Contains(
         reason,
-        Assert.ThrowsAny<Exception>(
-            () => new ServiceCollection().AddReplicated<Counter>(Options(1, members: 1, option))).Message,
+        (await Assert.ThrowsAsync<OptionsValidationException>(() => StartAsync<Counter>(1, 1, option))).Message,
         StringComparison.Ordinal);
 
     private static async Task<bool> IsHealthyAsync(IHost host) =>

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 using RaftKv.SystemTests.Node;
 using Xunit;
 
@@ -50,12 +51,19 @@ internal sealed class HostRig : IDisposable
             .GetSection("Raft");
     }
 
-    public async Task<IHost> StartAsync(Action<IServiceCollection> register)
+    /// <summary>Builds a host, which the rig disposes.</summary>
+    public IHost Build(Action<HostApplicationBuilder> configure)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);
-        register(builder.Services);
+        configure(builder);
         var host = builder.Build();
         _hosts.Add(host);
+        return host;
+    }
+
+    public async Task<IHost> StartAsync(Action<IServiceCollection> register)
+    {
+        var host = Build(builder => register(builder.Services));
         try
         {
             await host.StartAsync();
@@ -66,6 +74,13 @@ internal sealed class HostRig : IDisposable
             host.Dispose();
             throw;
         }
+    }
+
+    /// <summary>The message with which a host refuses its settings. The registration must accept them.</summary>
+    public async Task<string> RefusalAsync(Action<IServiceCollection> register)
+    {
+        var host = Build(builder => register(builder.Services));
+        return (await Assert.ThrowsAsync<OptionsValidationException>(() => host.StartAsync())).Message;
     }
 
     public void Dispose()

@@ -132,16 +132,13 @@ public sealed class MachineHostTests : IDisposable
         Assert.Contains("the data of a key-value store", refusal.Message, StringComparison.Ordinal);
     }
 
-    [Fact]
-    public void A_misspelt_setting_is_refused_with_the_right_names()
-    {
-        var section = _rig.Section(1, members: 1, "DataDir=data");
-
-        var refusal = Assert.Throws<InvalidOperationException>(
-            () => new ServiceCollection().AddStateMachine(section, (_, _) => new Divider()));
-
-        Assert.Matches("'Raft:DataDir' is no setting .* DataDirectory", refusal.Message);
-    }
+    [Theory]
+    [InlineData("DataDir=data", "'Raft:DataDir' is no setting .* DataDirectory")]
+    [InlineData("MaxValueBytes=100", "Raft:MaxValueBytes: applies only to a store")]
+    public async Task A_wrong_setting_is_named(string setting, string reason) => Assert.Matches(
+        reason,
+        await _rig.RefusalAsync(
+            services => services.AddStateMachine(_rig.Section(1, members: 1, setting), (_, _) => new Divider())));
 
     [Fact]
     public async Task The_backups_of_all_groups_restore_with_the_commands_of_the_manual()

@@ -79,22 +79,35 @@ public sealed class StoreHostTests : IDisposable
     }
 
     [Theory]
-    [InlineData("KeepShadow=true", "KeepShadow applies only to a replicated class")]
-    [InlineData("KeepHistoryMegabytes=32", "KeepHistoryMegabytes applies only")]
+    [InlineData("KeepShadow=true", "Raft:KeepShadow: applies only to a replicated class")]
+    [InlineData("KeepHistoryMegabytes=32", "KeepHistoryMegabytes: applies only")]
     [InlineData("Start=AcceptReplay", "AcceptReplay applies only")]
     [InlineData("Permissions:Query:0=client", "users and roles")]
     [InlineData("MaxLogMegabytes=-1", "MaxLogMegabytes")]
     [InlineData("ListenAddress=0.0.0.0:7001", "without TLS")]
-    public void A_wrong_option_is_named(string option, string reason) =>
-        AssertRefused(reason, services => services.AddRaftKvServer(_rig.Section(1, members: 1, option)));
+    [InlineData("MaxValueBytes=0", "Raft:MaxValueBytes: must be between 1 and")]
+    [InlineData("MaxStoreMegabytes=much", "Raft:MaxStoreMegabytes must be a whole number, but is 'much'")]
+    [InlineData("MaxStoreMegabytes:1=1", "Raft:MaxStoreMegabytes must be a single value")]
+    [InlineData("LeaseReads=yes", "Raft:LeaseReads must be true or false")]
+    [InlineData("HeartbeatIntervalMs=600", "Raft:HeartbeatIntervalMs: must be at most half")]
+    [InlineData("ValueMemoryMegabytes=1", "needs MaxStoreMegabytes")]
+    [InlineData("MaxHistoryMegabytes=0", "only with AddEtcdApi")]
+    [InlineData("CompareStatesSeconds=1", "needs AddEtcdApi")]
+    [InlineData("DataDirectory=", "Raft:DataDirectory: is required")]
+    [InlineData("Members=127.0.0.1:1", "Raft:Members must have an address for each id")]
+    public async Task A_wrong_option_is_named(string option, string reason) => Assert.Contains(
+        reason, await _rig.RefusalAsync(services => services.AddRaftKvServer(_rig.Section(1, members: 1, option))),
+        StringComparison.Ordinal);
 
     [Fact]
-    public void A_wrong_registration_is_named()
+    public async Task A_wrong_registration_is_named()
     {
         var section = _rig.Section(1, members: 1);
         var open = new EtcdOptions { EndPoint = new IPEndPoint(IPAddress.Any, _rig.SparePort) };
 
-        AssertRefused("without TLS", services => services.AddRaftKvServer(section).AddEtcdApi(open));
+        var exposed = await _rig.RefusalAsync(services => services.AddRaftKvServer(section).AddEtcdApi(open));
+
+        Assert.Contains("without TLS", exposed, StringComparison.Ordinal);
         AssertRefused("after AddRaftKvServer", services => services.AddEtcdApi(Api));
         AssertRefused("has a Clerk", services => services.AddRaftKv(_rig.AddressOf(2)).AddRaftKvServer(section));
     }

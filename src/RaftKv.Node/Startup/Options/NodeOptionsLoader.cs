@@ -1,10 +1,9 @@
-using System.ComponentModel.DataAnnotations;
-using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.Reflection;
 using System.Text.Json;
-using System.Text.Json.Serialization;
+using System.Text.Json.Nodes;
 using RaftKv.Hosting;
+using RaftKv.Hosting.Nodes;
 
 namespace RaftKv.Node.Startup;
 
@@ -15,7 +14,7 @@ namespace RaftKv.Node.Startup;
 internal static class NodeOptionsLoader
 {
     /// <summary>All options. <see cref="NodeOptions"/> documents them.</summary>
-    public static IReadOnlyList<PropertyInfo> All { get; } = typeof(NodeOptions).GetProperties();
+    public static IReadOnlyList<PropertyInfo> All { get; } = InOrderOfHelp();
 
     /// <summary>The flag of an option: <c>--data-directory</c> for DataDirectory.</summary>
     public static string Flag(PropertyInfo option) => "-" + string.Concat(
@@ -45,15 +44,30 @@ internal static class NodeOptionsLoader
         Setting[] settings = [.. given, .. Variables.FromClients(given, warn ?? (_ => { }))];
         var options = Bind(settings);
         var problems = Problems(options, name => Origin(settings, name));
-        var invalid = Validate(options).Select(result => result.MemberNames.First());
+        var invalid = options.Problems().Select(problem => problem.Setting);
         if (file is null && invalid.Any(name => !settings.Any(setting => setting.IsOf(name))))
             problems.Add("No --config FILE is given.");
         return problems.Count == 0 ? options : throw new UsageException(problems);
     }
 
     /// <summary>The options as a file that <see cref="Load"/> reads.</summary>
-    public static string ToJson(NodeOptions options) =>
-        JsonSerializer.Serialize(options, NodeOptionsJson.Default.NodeOptions);
+    public static string ToJson(NodeOptions options)
+    {
+        var file = new JsonObject();
+        foreach (var option in All)
+        {
+            file[option.Name] = option.GetValue(options) switch
+            {
+                int number => number,
+                bool isOn => isOn,
+                Dictionary<string, string> entries => new JsonObject(
+                    entries.Select(entry => KeyValuePair.Create<string, JsonNode?>(entry.Key, entry.Value))),
+                var text => $"{text}",
+            };
+        }
+
+        return file.ToJsonString(new JsonSerializerOptions { WriteIndented = true });
+    }
 
     /// <summary>Reads a file like <see cref="Load"/>, but without the environment. It may be incomplete.</summary>
     /// <exception cref="UsageException">The file cannot be read, or an option is unknown.</exception>
@@ -65,6 +79,15 @@ internal static class NodeOptionsLoader
     {
         if (Problems(options, _ => $" (file {file})") is { Count: > 0 } problems)
             throw new UsageException(problems);
+    }
+
+    /// <summary>The ports and logs come before the tuning of Raft and of the store, which few users need.</summary>
+    private static PropertyInfo[] InOrderOfHelp()
+    {
+        var all = typeof(NodeOptions).GetProperties();
+        var shared = Array.FindAll(all, option => option.DeclaringType == typeof(ServerSettings));
+        var tuning = Array.FindIndex(shared, option => option.Name == nameof(NodeOptions.ElectionTimeoutMs));
+        return [.. shared[..tuning], .. all.Except(shared), .. shared[tuning..]];
     }
 
     /// <summary>Converts the settings. A later one overrides an earlier one.</summary>
@@ -122,30 +145,12 @@ internal static class NodeOptionsLoader
 
     private static List<string> Problems(NodeOptions options, Func<string, string> originOf)
     {
-        var problems = Invalid(options, originOf).ToList();
+        var problems = options.Problems()
+            .Select(problem => $"{problem.Setting}: {problem.Text.TrimEnd('.')}{originOf(problem.Setting)}.")
+            .ToList();
         if (problems.Count == 0 && Mismatch(options) is { } mismatch)
             problems.Add(mismatch);
         return problems;
-    }
-
-    [UnconditionalSuppressMessage(
-        "Trimming", "IL2026", Justification = "All refers to the properties of NodeOptions, so they are kept.")]
-    private static List<ValidationResult> Validate(NodeOptions options)
-    {
-        var results = new List<ValidationResult>();
-        Validator.TryValidateObject(options, new ValidationContext(options), results, validateAllProperties: true);
-        return results;
-    }
-
-    private static IEnumerable<string> Invalid(NodeOptions options, Func<string, string> originOf)
-    {
-        foreach (var result in Validate(options))
-        {
-            var name = result.MemberNames.First();
-            var message = result.ErrorMessage!.Replace($"The field {name} ", "", StringComparison.Ordinal)
-                .Replace($"The {name} field ", "", StringComparison.Ordinal);
-            yield return $"{name}: {message.TrimEnd('.')}{originOf(name)}.";
-        }
     }
 
     /// <summary>Checks the options together, as the library does. Each has passed its own check before.</summary>
@@ -165,8 +170,3 @@ internal static class NodeOptionsLoader
     private static string Origin(Setting[] settings, string name) =>
         Array.FindLast(settings, setting => setting.IsOf(name)) is { } last ? $" ({last.Origin})" : " (not set)";
 }
-
-/// <summary>Writes the options as JSON.</summary>
-[JsonSourceGenerationOptions(WriteIndented = true, UseStringEnumConverter = true)]
-[JsonSerializable(typeof(NodeOptions))]
-internal sealed partial class NodeOptionsJson : JsonSerializerContext;
