@@ -54,9 +54,10 @@ internal sealed class OwnStoreSettingsService : IHostedService, IDisposable
     private static StoreRole StoreOf(IServiceProvider services)
     {
         StoreRole[] all = [.. ServerRegistration.HostsOf(services).Select(host => host.Role).OfType<StoreRole>()];
-        return all is [var only] ? only
-            : Array.Find(all, store => store is not ClassRole) ?? throw new InvalidOperationException(
-                "AddRaftKvServerConfiguration reads the store of this program. Call AddRaftKvServer, too, or "
-                + "AddReplicated for exactly one class.");
+        // A test for the type of the role would link the reflection of classes into every native program.
+        var plain = Array.Find(all, store => store.Server.KeyValue.Class is null);
+        return all is [var only] ? only : plain ?? throw new InvalidOperationException(
+            "AddRaftKvServerConfiguration reads the store of this program. Call AddRaftKvServer, too, or "
+            + "AddReplicated for exactly one class.");
     }
 }
