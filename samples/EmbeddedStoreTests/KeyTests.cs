@@ -2,6 +2,8 @@ using Microsoft.AspNetCore.Mvc.Testing;
 using RaftKv.Extensions;
 using Xunit;
 
+namespace Samples;
+
 public sealed class KeyTests
 {
     [Fact]

@@ -7,7 +7,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
 using RaftKv.Rigs;
-using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.SystemTests.StateMachines;

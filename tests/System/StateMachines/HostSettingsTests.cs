@@ -6,7 +6,6 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Extensions;
-using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using Xunit;
 
