@@ -54,7 +54,7 @@ internal sealed class EtcdServices : IDisposable
         _users = new UserDirectory(_rules, _store, _others);
         _memberRules = new MemberRules(_store, _rules);
         var access = new CallAccess(_store, _rules);
-        var leases = new LeaseService(_store, access);
+        var leases = new LeaseService(_store, access, _member.Ended);
         var queue = new WaitingQueue(_store, leases, access);
         var peers = new PeerUrls(platform.UsesTls, platform.RequireAddress);
         var cluster = new ClusterService(_store, _others, peers, _memberRules);

@@ -8,6 +8,27 @@ namespace RaftKv.Consensus.Tests;
 /// <summary>A follower starts with an empty directory, while its leader stays the same.</summary>
 public sealed class LostDirectoryScenarios
 {
+    /// <summary>n1 has never heard its learner, and does not know that n2 has promoted it.</summary>
+    [Fact]
+    public void A_deposed_leader_gives_no_log_to_a_blank_server_that_has_become_a_voter()
+    {
+        var cluster = TestCluster.Founded(3, spare: 1);
+        cluster.Isolate(4);
+        Assert.Null(cluster.Change(1, (MemberChangeKind.AddLearner, 4)));
+        cluster.Isolate(1);
+        cluster.Elect(2);
+        cluster.Heartbeat(2);
+        Assert.Null(cluster.Change(2, (MemberChangeKind.Promote, 4), (MemberChangeKind.Remove, 1)));
+        Assert.True(cluster[4].Raft.Configuration.IsVoter(TestServer.Id(4)));
+
+        cluster.Replace(4, new TestServer(4, 0));
+        cluster.Isolate(2, 3);
+        for (var round = 0; round < 3; round++)
+            cluster.Heartbeat(1);
+
+        Assert.True(cluster[4].Raft.IsBlank);
+    }
+
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, false)]

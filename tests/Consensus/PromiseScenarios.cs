@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftKv.CoreRigs;
 using Xunit;
 using static RaftKv.CoreRigs.TestServer;
@@ -66,6 +67,42 @@ public sealed class PromiseScenarios
 
         Assert.Equal(Role.PreCandidate, voter.Raft.Role);
     }
+
+    [Fact]
+    public void No_rule_about_timers_can_make_a_voter_vote_or_stand_before_its_promise_has_ended()
+    {
+        var voter = new TestServer(2, 3, configure: options => Leased(options, 300));
+        voter.Receive(new Message(Id(1), Id(2), new(5), 1, default(AppendEntries)));
+        Assert.Equal(300 * Ms, Assert.Single(voter.Take()).AppendReply.Promise.Ticks);
+        var request = new Message(Id(3), Id(2), new(6), 1, new RequestVote(new(9), new(5)));
+
+        voter.Now = (300 * Ms) - 1;
+        TimerOf(voter.Raft).Hurry(voter.Now, [Id(2), Id(3)]);
+        voter.Step(Input.TimePassed);
+        voter.Receive(request);
+
+        Assert.Empty(voter.Take());
+        voter.Now++;
+        voter.Receive(request);
+        Assert.True(Assert.Single(voter.Take()).VoteReply.Granted);
+    }
+
+    [Fact]
+    public void A_late_promise_does_not_count_after_the_voter_has_lost_its_disk()
+    {
+        var leader = Lead(300, new TestServer(2, 3, configure: options => Leased(options, 300)));
+        leader.Elapse();
+        var heartbeat = leader.Take().First(message => message.To == Id(2));
+        var blank = new AppendReply(false, LogIndex.Zero, Term.Zero, heartbeat.AppendEntries.Round, IsBlank: true);
+
+        leader.Receive(new Message(Id(2), Id(1), heartbeat.Term, heartbeat.Number, blank));
+        leader.Acknowledge(heartbeat);
+
+        Assert.False(leader.Raft.HoldsLease(leader.Now));
+    }
+
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_electionTimer")]
+    private static extern ref ElectionTimer TimerOf(Raft raft);
 
     private static TestServer Restarted(bool checksQuorum) => new(
         2, 3, Recovered(4) with { Promises = new(TimeSpan.FromSeconds(3), default) },

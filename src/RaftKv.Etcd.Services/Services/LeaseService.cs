@@ -8,13 +8,13 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Lease</c>: keys that end with their owner.</summary>
-internal sealed class LeaseService(Store store, CallAccess access)
+internal sealed class LeaseService(Store store, CallAccess access, CancellationToken ended)
 {
     /// <summary>The shortest and the longest time to live in seconds, as in etcd with its default options.</summary>
     private const long MinTtl = 2;
     private const long MaxTtl = 9_000_000_000;
 
-    private readonly Renewals _renewals = new(store);
+    private readonly Renewals _renewals = new(store, ended);
     private readonly RenewalBudget _budget = new(store.Node.Memory, store.Limits.RenewalsAtATime);
 
     public IEnumerable<Method> Methods =>
@@ -45,9 +45,10 @@ internal sealed class LeaseService(Store store, CallAccess access)
             throw EtcdException.Of(GrpcStatus.OutOfRange, "too large lease TTL");
         var time = TimeSpan.FromSeconds(Math.Max(seconds, MinTtl));
         var began = store.Platform.Time.GetTimestamp();
+        _renewals.SendDeferred();
         var result = await store.ExecuteAsync(KvRequest.GrantLease(time, id), cancellationToken);
         var lease = result.Leases![0];
-        _renewals.RenewIfLate(lease.Id, began);
+        _renewals.RenewIfLate(lease.Id, time, began);
         return (lease, result.Revision);
     }
 

@@ -11,14 +11,20 @@ namespace RaftKv.Etcd.Services;
 /// </summary>
 /// <remarks>
 /// A lease's time begins when the leader proposes its entry, but etcd's clients may count from the answer. So a late
-/// answer is followed by one more renewal, for which nobody waits.
+/// answer is followed by one more renewal, for which nobody waits. On a slow disk, its flush would delay the client's
+/// next call. So it is deferred, and goes with the next grant or renewal if one comes in time.
 /// </remarks>
-internal sealed class Renewals(Store store)
+/// <param name="store">The store of this member.</param>
+/// <param name="ended">Ends when the member stops serving. No renewal is deferred beyond that.</param>
+internal sealed class Renewals(Store store, CancellationToken ended)
 {
     private const int MostInEntry = 1 + KvLimits.HighestFurtherLeases;
 
     /// <summary>The C++ client renews one second before the end. The other half of it is for the network.</summary>
     private static readonly TimeSpan _lateAnswer = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A dead client's lease may live this much longer.</summary>
+    private static readonly TimeSpan _longestDeferral = TimeSpan.FromSeconds(1);
 
     /// <summary>The replicas check an entry against one set of permissions.</summary>
     private static readonly EqualityComparer<IReadOnlyList<KvScan>> _samePermissions =
@@ -27,6 +33,7 @@ internal sealed class Renewals(Store store)
             static ranges => ranges.Count);
 
     private List<Waiter> _waiting = [];
+    private Deferral? _deferral;
 
     /// <summary>The log's record binds every later leader, which the versions of today's connections do not.</summary>
     private bool CanMembersShare =>
@@ -37,20 +44,51 @@ internal sealed class Renewals(Store store)
     public async ValueTask<Outcome> RenewAsync(KvRequest request, CancellationToken cancellationToken)
     {
         var began = store.Platform.Time.GetTimestamp();
-        var outcome = await RenewOnceAsync(request, cancellationToken);
+        var renewal = RenewOnceAsync(request, cancellationToken);
+        SendDeferred();
+        var outcome = await renewal;
         if (outcome.Ttl > TimeSpan.Zero)
-            RenewIfLate(request.Lease, began);
+            RenewIfLate(request.Lease, outcome.Ttl, began);
         return outcome;
     }
 
-    /// <summary>Gives a lease its whole time from now on, if its grant or renewal has taken long.</summary>
+    /// <summary>Gives a lease its whole time once more, if its grant or renewal has taken long.</summary>
     /// <param name="lease">The lease, whose client is about to get its answer.</param>
+    /// <param name="ttl">The time of the lease.</param>
     /// <param name="began">The timestamp from before the grant or the renewal.</param>
-    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
-    public async void RenewIfLate(long lease, long began)
+    public void RenewIfLate(long lease, TimeSpan ttl, long began)
     {
-        if (store.Platform.Time.GetElapsedTime(began) < _lateAnswer)
+        var taken = store.Platform.Time.GetElapsedTime(began);
+        if (taken < _lateAnswer)
             return;
+        // The renewal may take as long as the call, and must arrive before the lease ends.
+        var endsFirst = ttl - taken < _longestDeferral + taken + _lateAnswer;
+        if (endsFirst || ended.IsCancellationRequested)
+        {
+            RenewAgain(lease);
+            return;
+        }
+
+        _deferral ??= new Deferral(
+            store.Platform.Time.CreateTimer(_ => SendDeferred(), null, _longestDeferral, Timeout.InfiniteTimeSpan),
+            ended.UnsafeRegister(_ => SendDeferred(), null));
+        _deferral.Leases.Add(lease);
+    }
+
+    /// <summary>Sends the deferred renewals, so that they share the flush of a call that begins now.</summary>
+    public void SendDeferred()
+    {
+        if (_deferral is not { } deferral)
+            return;
+        _deferral = null;
+        deferral.Timer.Dispose();
+        deferral.OnEnd.Unregister();
+        deferral.Leases.ForEach(RenewAgain);
+    }
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void RenewAgain(long lease)
+    {
         Tracing.LeaveTrace();
         try
         {
@@ -127,6 +165,12 @@ internal sealed class Renewals(Store store)
     /// <param name="Revision">The revision of the store.</param>
     /// <param name="Ttl">The time of the lease; zero if it does not exist.</param>
     public readonly record struct Outcome(long Revision, TimeSpan Ttl);
+
+    /// <summary>The leases whose further renewal is deferred, and the two events that send it at the latest.</summary>
+    private sealed record Deferral(ITimer Timer, CancellationTokenRegistration OnEnd)
+    {
+        public List<long> Leases { get; } = [];
+    }
 
     /// <summary>A renewal that waits for its result, or for <see langword="null"/> if it must go alone.</summary>
     private sealed class Waiter(KvRequest request) : TaskCompletionSource<Outcome?>

@@ -40,7 +40,6 @@ internal static class SeedChecks
         "Raft's invariants hold after every step, in every group. Leases stand still without a leader")
     {
         JudgesOwnPlans = true,
-        Excludes = [new([SeedCheck.Embedded], "the public calls that start those nodes take no observer")],
     };
 
     public static SeedCheck Beliefs { get; } = new(

@@ -10,10 +10,13 @@ namespace RaftKv.Sim.Commands;
 /// <summary><c>explore</c>: searches the consensus core alone for a schedule that violates a property.</summary>
 internal static class ExploreCommand
 {
-    public const long DefaultSteps = 16_000_000;
+    public const long DefaultSteps = 20_000_000;
 
     /// <summary>A shorter search leaves the unusual starts out, because they would take most of its steps.</summary>
     private const long StepsForUnusualStarts = 8_000_000;
+
+    /// <summary>The schedules that must reach each rule, in a search of at least <see cref="DefaultSteps"/>.</summary>
+    private const long LeastSchedulesOfRule = 100;
 
     private const long MostSteps = 1_000_000_000_000;
     private const int MostDepth = 3;
@@ -42,9 +45,12 @@ internal static class ExploreCommand
                 ScheduleFile.RequireWritable(parsed.GetValue(page)!);
             var explorer = new Explorer((ulong)parsed.GetValue(seed), parsed.GetValue(steps));
             var isComplete = Search(explorer, parsed.GetValue(depth), parsed.GetValue(steps), output);
-            return explorer.Finding is { } finding
-                ? Report(finding, parsed.GetValue(page)!, output)
-                : Conclude(isComplete, isOutOfSteps: explorer.Steps >= parsed.GetValue(steps), output);
+            if (explorer.Finding is { } finding)
+                return Report(finding, parsed.GetValue(page)!, output);
+            var needsAllRules = isComplete && parsed.GetValue(depth) == 1 && parsed.GetValue(steps) >= DefaultSteps;
+            return ReportRules(explorer.Rules, needsAllRules ? LeastSchedulesOfRule : 0, output)
+                ? Conclude(isComplete, isOutOfSteps: explorer.Steps >= parsed.GetValue(steps), output)
+                : ExitCode.Undecided;
         });
         return command;
     }
@@ -90,6 +96,24 @@ internal static class ExploreCommand
                 unusualSchedules = explorer.Schedules - exhausted.Schedules;
             explorer.Search();
         }
+    }
+
+    /// <summary>Prints how many schedules have reached each rule.</summary>
+    /// <returns>False if the search says too little about a rule.</returns>
+    internal static bool ReportRules(ReachedRules reached, long leastSchedules, TextWriter output)
+    {
+        var rules = Enum.GetValues<CoreRule>();
+        output.WriteLine("Schedules that reached each rule:");
+        foreach (var rule in rules)
+            output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{reached[rule],9}  {rule.Description}"));
+        var rare = Array.FindAll(rules, rule => reached[rule] < leastSchedules);
+        if (rare.Length == 0)
+            return true;
+        output.WriteLine(
+            $"{ScenarioCommandLine.Paint(output, "UNDECIDED", SeedVerdict.Undecided)}: fewer than {leastSchedules} "
+            + $"schedules reached these rules: {string.Join("; ", rare.Select(rule => rule.Description))}. "
+            + "Give each one an unusual start.");
+        return false;
     }
 
     private static Progress ProgressOf(Explorer explorer, long steps) => new(

@@ -30,7 +30,7 @@ internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects)
             CheckSilence();
         var count = effects.Writes.Count + effects.Messages.Count + effects.Proposals.Count + effects.Reads.Count
             + effects.Transfers.Count + effects.SnapshotReads.Count + effects.SnapshotChunks.Count
-            + effects.Notices.Count;
+            + effects.SpillReads.Count + effects.Notices.Count;
         Require(effects.IsEmpty == (count == 0 && effects.Restore is null), "say whether it has effects");
     }
 
@@ -39,7 +39,8 @@ internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects)
         if (raft.Role != Role.Leader || reply.Term != raft.Term)
             return;
         var sender = raft.Followers.FirstOrDefault(follower => follower.Id == reply.From);
-        Require(sender is null || sender.Match >= reply.SnapshotReply.Snapshot.Index, "count an installed snapshot");
+        if (sender is not null && !sender.IsOfLostLog(reply.Number))
+            Require(sender.Match >= reply.SnapshotReply.Snapshot.Index, "count an installed snapshot");
     }
 
     /// <summary>Only a leader still talks to the members that it has removed.</summary>

@@ -61,6 +61,8 @@ internal sealed class Conduct
 
         if (input.Kind == InputKind.Message)
             Received(input.Message, before, hasReplied: sent is [{ Message.Kind: not MessageKind.PreVote }, ..]);
+        if (input.Kind == Input.LinkBusyKind && _raft.Role == Role.Follower && input.Target == _raft.Leader)
+            _heardAt = _raft.Now;
         if (input.Kind == InputKind.SnapshotRead)
             CheckOldestSnapshot();
         var getsVoteBySnapshot = input.Kind == InputKind.SnapshotStored && before.IsNonVoter
@@ -234,7 +236,10 @@ internal sealed class Conduct
     private void RequireWholeTimeout()
     {
         var wait = _raft.ElectionDeadline - _raft.Now;
-        Require(wait >= Timeout && wait < 2 * Timeout, "wait a whole election time-out");
+        var delay = (RaftOptions.HighestPriority - _raft.Options.ElectionPriority) * Timeout;
+        // The priority may have ceased to count while there is no leader.
+        var least = _raft.Leader == NodeId.None ? Timeout : Timeout + delay;
+        Require(wait >= least && wait < (2 * Timeout) + delay, "wait a whole election time-out");
     }
 
     private void Require(bool isDone, string duty)

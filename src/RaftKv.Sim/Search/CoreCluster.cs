@@ -7,14 +7,18 @@ namespace RaftKv.Sim.Search;
 
 /// <summary>
 /// One run of a cluster of cores. A step is a millisecond in which something happens. When all deviations are over, the
-/// cluster must converge, and commit one more write.
+/// cluster must converge, and commit one more write. Servers that have died stay dead meanwhile.
 /// </summary>
 internal sealed class CoreCluster
 {
     private const int TimeoutsToConverge = 50;
 
+    /// <summary>A run without a quorum goes on for a while, because the servers must stay safe.</summary>
+    private const int TimeoutsWithoutQuorum = 3;
+
     private readonly Effects _effects = new();
     private readonly List<Deviation> _deviations = [];
+    private readonly HashSet<NodeId> _haveHadVotes = [];
     private int _begunDeviations;
     private int _calmFrom = CoreSettings.HeartbeatMs + 2;
     private LogIndex? _committedBeforeLastWrite;
@@ -22,9 +26,12 @@ internal sealed class CoreCluster
     /// <param name="settings">The cluster and its deviations.</param>
     /// <param name="decisions">The source of the election time-outs.</param>
     /// <param name="situations">Receives the situations that the run reaches.</param>
+    /// <param name="rules">Receives the rules that the run reaches.</param>
     /// <param name="trace">Receives the events; null: nothing does.</param>
-    public CoreCluster(CoreSettings settings, Decisions decisions, Situations situations, CoreTrace? trace = null)
+    public CoreCluster(
+        CoreSettings settings, Decisions decisions, Situations situations, ReachedRules rules, CoreTrace? trace = null)
     {
+        Rules = rules;
         Settings = settings;
         Trace = trace;
         Checks = new ClusterChecks(settings.Servers, situations);
@@ -52,6 +59,8 @@ internal sealed class CoreCluster
 
     public ClusterChecks Checks { get; }
 
+    public ReachedRules Rules { get; }
+
     public FailoverTurns Turns { get; } = new();
 
     public CoreTrace? Trace { get; }
@@ -67,7 +76,8 @@ internal sealed class CoreCluster
     /// <summary>Whether a deviation may be planned for now. It would have prevented an earlier last write.</summary>
     public bool MayDeviate => _committedBeforeLastWrite is null;
 
-    public bool HasLostDisk { get; set; }
+    /// <summary>Whether a voter has lost its disk.</summary>
+    public bool HasLostVotes { get; set; }
 
     public bool HasDemoted { get; set; }
 
@@ -75,6 +85,29 @@ internal sealed class CoreCluster
 
     /// <summary>The settings that repeat this run.</summary>
     public CoreSettings Schedule() => Settings with { Deviations = [.. _deviations] };
+
+    /// <summary>Whether a server has had a vote in its own log, or in a committed configuration.</summary>
+    public bool HasHadVote(NodeId id) => _haveHadVotes.Contains(id) || id.Value <= Settings.Voters;
+
+    /// <summary>Whether the others are still a quorum without one more server.</summary>
+    public bool MayDie(CoreServer server) => Checks.IsQuorumWithout(Dead().Append(server.Raft.Id).ToHashSet());
+
+    /// <summary>The term of the data on a link, if it goes from a leader to its follower; otherwise zero.</summary>
+    public Term TermOnLink(Raft raft, NodeId peer) =>
+        raft.Role == Role.Leader || raft.Leader == peer ? raft.Term : Term.Zero;
+
+    /// <summary>Call this after each turn of a server.</summary>
+    public void NoteVoters(Raft raft)
+    {
+        if (!HasHadVote(raft.Id) && raft.Configuration.IsVoter(raft.Id))
+            _haveHadVotes.Add(raft.Id);
+        var committed = raft.ConfigurationAt(raft.CommitIndex);
+        for (var number = Settings.Voters + 1; number <= Servers.Length; number++)
+        {
+            if (committed.IsVoter(new NodeId(number)))
+                _haveHadVotes.Add(new NodeId(number));
+        }
+    }
 
     public void Plan(Deviation deviation)
     {
@@ -116,8 +149,6 @@ internal sealed class CoreCluster
     private void Converge()
     {
         var leader = NewestLeader();
-        // A voter without its disk never catches up, and the others may be no quorum.
-        var timeouts = HasLostDisk ? 3 : TimeoutsToConverge;
         if (leader is not null && HaveAllCommitted(leader.Raft))
         {
             _committedBeforeLastWrite ??= Checks.LastCommitted;
@@ -125,16 +156,21 @@ internal sealed class CoreCluster
             leader.Post(NewWrite(0));
         }
 
-        if (!HasEnded && Now > _calmFrom + (timeouts * CoreSettings.ElectionTimeoutMs))
-        {
-            HasEnded = true;
-            if (!HasLostDisk)
-                throw new InvariantViolationException("convergence after the faults",
-                    $"{timeouts} election time-outs after the last deviation, "
-                    + (leader is null ? "no server leads" : FollowerText.Of(leader.Raft))
-                    + string.Concat(Servers.Select(server => $"; {RefusalText.Of(server.Raft)}")));
-        }
+        var timeouts = (Now - _calmFrom) / CoreSettings.ElectionTimeoutMs;
+        if (HasEnded && Dead().Any())
+            Rules.Reach(CoreRule.MinorityDead);
+        if (HasEnded || timeouts < TimeoutsWithoutQuorum)
+            return;
+        // A change of the members may have come after a death, and a voter without its disk never catches up.
+        HasEnded = !Checks.IsQuorumWithout(Dead().ToHashSet());
+        if (!HasEnded && timeouts >= TimeoutsToConverge)
+            throw new InvariantViolationException("convergence after the faults",
+                $"{TimeoutsToConverge} election time-outs after the last deviation, "
+                + (leader is null ? "no server leads" : FollowerText.Of(leader.Raft))
+                + string.Concat(Servers.Select(server => $"; {RefusalText.Of(server.Raft)}")));
     }
+
+    private IEnumerable<NodeId> Dead() => Servers.Where(server => server.IsDead).Select(server => server.Raft.Id);
 
     /// <summary>Without CheckQuorum, a leader that was removed while it was cut off never steps down.</summary>
     private CoreServer? NewestLeader()
@@ -142,7 +178,7 @@ internal sealed class CoreCluster
         CoreServer? newest = null;
         foreach (var server in Servers)
         {
-            if (server.Raft.Role == Role.Leader && (newest is null || server.Raft.Term > newest.Raft.Term))
+            if (server is { IsDead: false, Raft.Role: Role.Leader } && !(newest?.Raft.Term >= server.Raft.Term))
                 newest = server;
         }
 
@@ -154,7 +190,10 @@ internal sealed class CoreCluster
         var members = leader.Configuration.Members;
         for (var position = 0; position < members.Count; position++)
         {
-            var member = Servers[members[position].Id.Value - 1].Raft;
+            var server = Servers[members[position].Id.Value - 1];
+            var member = server.Raft;
+            if (server.IsDead || (member.IsBlank && leader.Configuration.IsVoter(member.Id)))
+                continue;
             if (member.Term != leader.Term || member.CommitIndex != leader.LastIndex)
                 return false;
         }

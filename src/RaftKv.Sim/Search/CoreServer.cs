@@ -15,6 +15,9 @@ internal sealed class CoreServer
 {
     public const int WindowBytes = 3;
 
+    /// <summary>The time at which a dead server restarts.</summary>
+    public const int Never = int.MaxValue;
+
     /// <summary>A prime, so that forgeries do not keep step with the heartbeats.</summary>
     private const int MsBetweenForgeries = 97;
 
@@ -26,6 +29,9 @@ internal sealed class CoreServer
     private readonly List<Input> _inbox = [];
     private readonly Queue<OutboundMessage> _heldMessages = [];
     private readonly Queue<Func<Input>> _snapshotWork = [];
+    private readonly RequestNumbers _numbers = new();
+    private LogEntry[] _spilled = [];
+    private bool _awaitsRefill;
     private (SnapshotId Snapshot, long Pieces) _received;
     private OpenCalls _calls = new();
     private Conduct _conduct;
@@ -56,6 +62,11 @@ internal sealed class CoreServer
 
     /// <summary>The end of a pause, or the time of the restart.</summary>
     public int StoppedUntil { get; set; }
+
+    public bool IsDead => StoppedUntil == Never;
+
+    /// <summary>The time by this server's own clock, in ticks.</summary>
+    public long Now => Clock.TicksAt(_cluster.Now);
 
     public int DiskBusyUntil { get; set; }
 
@@ -93,6 +104,8 @@ internal sealed class CoreServer
         _heldMessages.Clear();
         _snapshotWork.Clear();
         _calls = new OpenCalls();
+        _numbers.Crashed();
+        _spilled = [];
         _received = default;
         _durableToken = 0;
         _writesInFlush = 0;
@@ -103,7 +116,21 @@ internal sealed class CoreServer
     {
         Crash(survivors: 0, until: _cluster.Now);
         Disk = new CoreDisk();
+        _storedPromise = TimeSpan.Zero;
+        _awaitsRefill = true;
         Checks.DiskLost(Raft.Id);
+    }
+
+    /// <summary>Takes a snapshot, and keeps the entries that it drops as a leader's driver does on its disk.</summary>
+    public void Spill()
+    {
+        var log = Raft.Log;
+        if (Raft.AppliedIndex <= Raft.Snapshot.Index)
+            return;
+        var count = (int)(Raft.AppliedIndex - log.BaseIndex);
+        _spilled = [.. Enumerable.Range(0, count).Select(offset => log[log.FirstIndex + offset])];
+        Post(Input.Spilled(SpilledRange.At(log, log.BaseIndex).With(_spilled)));
+        TakeSnapshot(Raft.AppliedIndex, keptEntries: 0);
     }
 
     /// <summary>Begins a snapshot of the applied entries up to an index.</summary>
@@ -136,13 +163,13 @@ internal sealed class CoreServer
         var round = Raft.Rounds.Last;
         foreach (ref readonly var input in CollectionsMarshal.AsSpan(_inbox))
         {
-            Duties.Step(Raft, now, input, effects, _calls, _conduct, _cluster.Turns);
+            Duties.Step(Raft, now, input, effects, _calls, _conduct, _cluster);
             if (input.Kind == InputKind.Message && _cluster.Now % MsBetweenForgeries == 0)
                 Forgeries.Follow(Raft, input.Message);
         }
 
         _inbox.Clear();
-        Duties.Step(Raft, now, Input.BatchEnd, effects, _calls, _conduct, _cluster.Turns);
+        Duties.Step(Raft, now, Input.BatchEnd, effects, _calls, _conduct, _cluster);
         _calls.TurnEnded(Raft, effects);
         if (Raft.Role == Role.Leader && Raft.Rounds.Last != round)
             Duties.RoundBegun(Raft, effects);
@@ -153,8 +180,19 @@ internal sealed class CoreServer
             ApplyCommitted(now, effects);
         Checks.Observe(Raft);
         CheckDisk();
-        if (_writesInFlush == 0)
+        _cluster.NoteVoters(Raft);
+        if (_awaitsRefill && !Raft.IsBlank)
+        {
+            _awaitsRefill = false;
+            _cluster.Rules.Reach(CoreRule.LearnerRefilled);
+        }
+
+        if (_writesInFlush == 0 && Disk.Queued.Count > 0)
+        {
             _writesInFlush = Disk.Queued.Count;
+            DiskBusyUntil = Math.Max(DiskBusyUntil, _cluster.Now + _cluster.Settings.FlushMs);
+        }
+
         _wakeAt = Math.Max(_cluster.Now + 1, NextWork());
     }
 
@@ -217,6 +255,8 @@ internal sealed class CoreServer
             CheckRead(read);
         foreach (var read in effects.SnapshotReads)
             _snapshotWork.Enqueue(() => ReadPiece(read));
+        foreach (var (follower, next) in effects.SpillReads)
+            _snapshotWork.Enqueue(() => ReadSpilled(follower, next));
         foreach (var message in effects.SnapshotChunks)
             _snapshotWork.Enqueue(() => StorePiece(message));
         if (effects.Restore is { } snapshot)
@@ -231,6 +271,7 @@ internal sealed class CoreServer
     private void Send(in Message message)
     {
         Checks.Sending(Raft, message);
+        _numbers.Sending(Raft, message);
         _cluster.Network.Send(message, _cluster.Now);
     }
 
@@ -254,6 +295,9 @@ internal sealed class CoreServer
         var pieces = 1 + (2 * window) + (Raft.Snapshot.Index.Value % 2);
         return Input.SnapshotReadInWindow(read, new InstallSnapshot(Raft.Snapshot, offset, pieces, _piece), window);
     }
+
+    private Input ReadSpilled(NodeId follower, LogIndex next) =>
+        Input.SpillRead(follower, _spilled.Where(entry => entry.Index >= next).ToArray(), windowBytes: long.MaxValue);
 
     private Input StorePiece(Message message)
     {

@@ -13,11 +13,13 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
     public const int DriftPercent = 20;
     public const int AllServers = -1;
     private const int ShortTimeoutMs = 2 * HeartbeatMs;
+    private const int SlowFlushMs = ElectionTimeoutMs / 3;
     private const int MostVoters = 7;
     private const int MostMs = 1_000_000;
     private const int MostCount = 1_000;
 
     private static readonly int[] _drawnVoters = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, MostVoters];
+    private static readonly int[] _lowPriorities = [0, 5, 9];
     private static readonly Sizes _sizes = new() { LogChunkBits = 2 };
 
     /// <summary>Three voters with the default options.</summary>
@@ -46,6 +48,14 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
     /// <summary>The servers that run without CheckQuorum and leases after every other restart.</summary>
     public int QuorumChangers { get; init; }
 
+    /// <summary>The servers that have <see cref="LowPriority"/> instead of the highest one.</summary>
+    public int LowPriorities { get; init; }
+
+    public int LowPriority { get; init; }
+
+    /// <summary>Whether each flush takes so long that the servers stretch their waits.</summary>
+    public bool HasSlowDisks { get; init; }
+
     /// <summary>Whether a message has one entry, and the limits of flow control are reached after a few.</summary>
     public bool HasSmallLimits { get; init; }
 
@@ -58,6 +68,8 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
     /// <summary>The number of servers. Two more than the voters run, so that they can be added.</summary>
     internal int Servers => Voters + 2;
 
+    internal int FlushMs => HasSlowDisks ? SlowFlushMs : 1;
+
     /// <summary>Draws a cluster without deviations.</summary>
     public static CoreSettings Draw(IDecisions choose)
     {
@@ -68,6 +80,9 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
             PreVoters = AllNoneOrSome(),
             QuorumCheckers = AllNoneOrSome(),
             LeaseTakers = choose.Choose("leases", 2) == 0 ? 0 : AllNoneOrSome(),
+            LowPriorities = choose.Choose("priorities", 3) == 0 ? Some() : 0,
+            LowPriority = _lowPriorities[choose.Choose("low priority", _lowPriorities.Length)],
+            HasSlowDisks = choose.Choose("slow disks", 10) == 0,
             HasSmallLimits = choose.Choose("small limits", 2) == 0,
             HasSnapshotWindow = choose.Choose("snapshot window", 2) == 0,
         };
@@ -107,6 +122,7 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
         HeartbeatInterval = TimeSpan.FromMilliseconds(HeartbeatMs),
         ElectionTimeout = TimeSpan.FromMilliseconds(ElectionTimeoutMs),
         ClockDriftBound = DriftPercent / 100.0,
+        ElectionPriority = Contains(LowPriorities, id) ? LowPriority : RaftOptions.HighestPriority,
         PreVote = Contains(PreVoters, id),
         CheckQuorum = Contains(QuorumCheckers, id) || LeaseTakers != 0,
         LeaseReads = Contains(LeaseTakers, id),
@@ -126,6 +142,8 @@ internal sealed record CoreSettings : ScenarioSettings, IJsonOnDeserialized
     {
         if (Voters is < 1 or > MostVoters)
             throw new JsonException($"'voters' must be from 1 to {MostVoters}, but is {Voters}.");
+        if (LowPriority is < 0 or > RaftOptions.HighestPriority)
+            throw new JsonException($"'lowPriority' must be from 0 to {RaftOptions.HighestPriority}.");
         var earliest = 0;
         foreach (var each in Deviations)
         {

@@ -32,6 +32,9 @@ internal enum DeviationKind
     Demote,
     Remove,
     Replace,
+    Die,
+    Spill,
+    BusyLink,
 }
 
 /// <summary>A departure from the calm run, in which nobody calls, and each message and each flush takes 1 ms.</summary>
@@ -79,6 +82,9 @@ internal sealed record Deviation(int At, DeviationKind Kind, int Server, int Oth
         DeviationKind.Demote => $"n{Server} is asked to demote n{Other}",
         DeviationKind.Remove => $"n{Server} is asked to remove n{Other}",
         DeviationKind.Replace => $"n{Server} is asked to replace n{Other} with its learners",
+        DeviationKind.Die => $"n{Server} loses power for good",
+        DeviationKind.Spill => $"n{Server} takes a snapshot, and keeps its entries only on its disk",
+        DeviationKind.BusyLink => $"n{Server} notices that its link to n{Other} carries data",
         _ => $"{Kind}",
     };
 }

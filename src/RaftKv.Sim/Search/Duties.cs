@@ -12,13 +12,12 @@ namespace RaftKv.Sim.Search;
 internal static class Duties
 {
     public static void Step(
-        Raft raft, long now, in Input input, Effects effects, OpenCalls calls, Conduct conduct, FailoverTurns turns)
+        Raft raft, long now, in Input input, Effects effects, OpenCalls calls, Conduct conduct, CoreCluster cluster)
     {
         var before = Standing.Of(raft);
         var round = raft.Rounds.Last;
         var messages = effects.Messages.Count;
         var reads = effects.Reads.Count;
-        var deadline = raft.ElectionDeadline;
         var lateness = now > raft.Now ? now - raft.NextDeadline : 0;
         var mayWrite = input.Kind == InputKind.Propose && MayWrite(raft);
         var choosesSuccessor = input.Kind == InputKind.Transfer && input.Target == NodeId.None
@@ -28,6 +27,7 @@ internal static class Duties
         raft.Step(now, input, effects);
         var reportsPause = effects.Notices.Count > notices && effects.Notices[notices].Kind == NoticeKind.LoopLate;
         bookkeeping.Check(input, reportsPause);
+        cluster.Rules.Stepped(raft, before, input, effects, messages, notices);
         var hasBeaten = input.Kind == InputKind.TimePassed && raft.Role == Role.Leader && raft.Rounds.Last > round;
         calls.Stepped(raft, before, input, hasBeaten);
         conduct.Stepped(before, input, effects, messages, reads);
@@ -44,11 +44,11 @@ internal static class Duties
         if (input.Kind == InputKind.Propose)
             Require(raft, mayWrite == IsAppended(effects), "take writes up to its limit, except during a transfer");
         else if (input.Kind == InputKind.ChangeMembership)
-            CheckChange(raft, input.Changes!, effects);
+            CheckChange(raft, input.Changes!, effects, cluster.Rules);
         else if (choosesSuccessor && raft.Successor != NodeId.None)
             Require(raft, !HasBetterSuccessor(raft), "choose the responding voter with the longest log");
-        else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != deadline && !raft.IsOnlyVoter)
-            Require(raft, turns.IsInTurn(raft, input.Target), "take its turn in a fast failover");
+        else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != before.ElectionDeadline && !raft.IsOnlyVoter)
+            Require(raft, cluster.Turns.IsInTurn(raft, input.Target), "take its turn in a fast failover");
         else if (input.Message is { Kind: MessageKind.AppendEntries } message && message.From == raft.Leader)
             Require(raft, message.Term < raft.Term || Knows(raft, message.AppendEntries), "learn what is committed");
     }
@@ -74,7 +74,7 @@ internal static class Duties
 
     private static bool MustReply(Raft raft, in Message request)
     {
-        var hearsAll = !raft.Options.CheckQuorum && !raft.KeepsEarlierPromise(raft.Now);
+        var hearsAll = !raft.Options.CheckQuorum && !raft.KeepsPromise(raft.Now);
         var isDue = request.Kind switch
         {
             MessageKind.AppendEntries => true,
@@ -99,7 +99,10 @@ internal static class Duties
                 ? follower is { InflightAppends: 0, InflightBytes: 0 }
                 : follower.InflightAppends > 0 && follower.InflightAppends <= unacknowledged;
             Require(raft, isCounted, "count the messages that a follower has not acknowledged");
-            var isFull = follower.InflightAppends == raft.Options.MaxInflightAppends;
+            // Spilled entries are read first, and their window begins at one message.
+            var isFull = follower.Next <= raft.Log.BaseIndex
+                ? follower.AwaitsSpilled || follower.InflightAppends > 0
+                : follower.InflightAppends == raft.Options.MaxInflightAppends;
             Require(raft, isFull || follower.Next > raft.LastIndex, "send the entries for which a follower has room");
         }
     }
@@ -142,13 +145,18 @@ internal static class Duties
     }
 
     /// <summary>A change that the leader does not accept is forced, so that the search sees its effects.</summary>
-    private static void CheckChange(Raft raft, IReadOnlyList<MemberChange> changes, Effects effects)
+    private static void CheckChange(Raft raft, IReadOnlyList<MemberChange> changes, Effects effects, ReachedRules rules)
     {
         var isAccepted = IsAppended(effects);
         if (!isAccepted)
             raft.Step(raft.Now, Input.ChangeMembership(0, changes, force: true), effects);
+        // A forced change waits only for its learner, or for an earlier change or transfer.
+        rules.Reach(CoreRule.PromotionWaits, effects.Proposals[^1].Status == ProposalStatus.Busy
+            && raft.ConfigurationIndex <= raft.CommitIndex && raft.Successor == NodeId.None
+            && raft.KnowsWhatIsCommitted);
         if (!IsAppended(effects))
             return;
+        rules.Reach(CoreRule.ChangeNeedsMajority, !isAccepted);
         var responding = raft.Followers.Where(each => each is { Round: > 0, IsBlank: false, HasLostEntries: false }
             && raft.Now - each.AnsweredAt < raft.Timeout()).Select(each => each.Id);
         var promoted = raft.Configuration.Members.Where(member => member.Role == MemberRole.IncomingVoter);

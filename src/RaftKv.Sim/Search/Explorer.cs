@@ -38,6 +38,8 @@ internal sealed class Explorer(ulong seed, long budget)
 
     public Situations Situations { get; } = new();
 
+    public ReachedRules Rules { get; } = new();
+
     public CoreFinding? Finding { get; private set; }
 
     private bool IsOver => Finding is not null || Steps >= budget || _isStopped;
@@ -149,10 +151,11 @@ internal sealed class Explorer(ulong seed, long budget)
     private void Run(ulong timeouts, CoreSettings settings, Func<CoreCluster, bool> beforeStep)
     {
         Schedules++;
+        Rules.BeginSchedule();
         CoreCluster? cluster = null;
         try
         {
-            cluster = new CoreCluster(settings, new Decisions(timeouts), Situations);
+            cluster = new CoreCluster(settings, new Decisions(timeouts), Situations, Rules);
             while (!cluster.HasEnded)
             {
                 if (cluster.MayDeviate && !beforeStep(cluster))

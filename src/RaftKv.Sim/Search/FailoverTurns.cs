@@ -2,10 +2,10 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Sim.Search;
 
-/// <summary>In a fast failover, the voters stand in the order of their ids, so that they split no vote.</summary>
+/// <summary>In a fast failover, the voters stand by priority and then by id, so that they split no vote.</summary>
 internal sealed class FailoverTurns
 {
-    /// <summary>How long a candidate waits, by the number of voters before it.</summary>
+    /// <summary>How long a candidate of the highest priority waits, by the number of voters before it.</summary>
     private readonly Dictionary<int, long> _delays = [];
 
     /// <summary>Call this when a server has moved its election forward, because another one is gone.</summary>
@@ -13,9 +13,13 @@ internal sealed class FailoverTurns
     {
         var rank = raft.Configuration.Voters.Count(voter => voter != gone && voter < raft.Id);
         var delay = raft.ElectionDeadline - raft.Now;
-        _delays[rank] = delay;
+        var isPreferred = raft.Options.ElectionPriority == RaftOptions.HighestPriority;
+        if (isPreferred)
+            _delays[rank] = delay;
         var mayHurry = !Standing.Of(raft).IsNonVoter && raft.Options is { PreVote: true, CheckQuorum: true };
-        return mayHurry && raft.IsReplacingLeader && delay >= 0
-            && _delays.All(other => other.Key.CompareTo(rank) == other.Value.CompareTo(delay));
+        var isInTurn = isPreferred
+            ? _delays.All(other => other.Key.CompareTo(rank) == other.Value.CompareTo(delay))
+            : _delays.All(other => other.Key > rank || other.Value < delay);
+        return mayHurry && raft.IsReplacingLeader && delay >= 0 && isInTurn;
     }
 }

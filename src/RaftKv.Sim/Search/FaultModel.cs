@@ -33,7 +33,7 @@ internal static class FaultModel
             _ =>
                 from server in servers
                 where server.IsUp
-                from other in OthersOf(kind, server.Raft, cluster)
+                from other in OthersOf(kind, server, cluster)
                 from count in CountsOf(kind, server)
                 select new Deviation(now, kind, server.Raft.Id.Value, other, count),
         };
@@ -85,9 +85,22 @@ internal static class FaultModel
             case SlowApply:
                 server.StateMachineBusyUntil = deviation.Until;
                 break;
-            case LoseDisk when MayLoseDisk(server.Raft, cluster):
-                cluster.HasLostDisk = true;
+            case Die:
+                server.Crash(survivors: 0, until: CoreServer.Never);
+                break;
+            case LoseDisk when MayRefill(server, cluster):
                 server.LoseDisk();
+                cluster.Checks.HasLostNoVote(server.Raft.Id);
+                break;
+            case LoseDisk when MayLoseVotes(server.Raft, cluster):
+                cluster.HasLostVotes = true;
+                server.LoseDisk();
+                break;
+            case BusyLink:
+                server.Post(Input.LinkBusy(other, cluster.TermOnLink(server.Raft, other)));
+                break;
+            case Spill:
+                server.Spill();
                 break;
             case SlowClock:
                 server.Clock.SetSpeed(100 - CoreSettings.DriftPercent, cluster.Now);
@@ -120,7 +133,7 @@ internal static class FaultModel
             case Transfer:
                 server.Post(Input.Transfer(0, other));
                 break;
-            case Demote when cluster.HasLostDisk:
+            case Demote when cluster.HasLostVotes:
                 break;
             case Add or Promote or Demote or Remove or Replace:
                 cluster.HasDemoted |= deviation.Kind == Demote;
@@ -143,15 +156,19 @@ internal static class FaultModel
     };
 
     /// <summary>The second servers of a server's deviations; 0 if they need none, and empty if it has none.</summary>
-    private static IEnumerable<int> OthersOf(DeviationKind kind, Raft raft, CoreCluster cluster)
+    private static IEnumerable<int> OthersOf(DeviationKind kind, CoreServer server, CoreCluster cluster)
     {
+        var raft = server.Raft;
         var leads = raft.Role == Role.Leader;
         var voters = raft.Configuration.Voters.Select(voter => voter.Value);
         var nextId = raft.Configuration.HighestId.Value + 1;
         return kind switch
         {
             Crash or Pause or SlowDisk or SlowApply or SlowClock or FastClock => [0],
-            LoseDisk when MayLoseDisk(raft, cluster) => [0],
+            LoseDisk when MayRefill(server, cluster) || MayLoseVotes(raft, cluster) => [0],
+            Die when cluster.MayDie(server) => [0],
+            Spill when leads && raft.AppliedIndex > raft.Snapshot.Index => [0],
+            BusyLink => raft.Followers.Where(peer => raft.IsOverdue(peer.Id, server.Now)).Select(peer => peer.Id.Value),
             TimeOut when MayClocksJump(cluster) => [0],
             Refusal when !leads && raft.Leader != NodeId.None => [0],
             Read or LeaseRead when raft.Leader != NodeId.None => [0],
@@ -190,10 +207,17 @@ internal static class FaultModel
     private static bool MayClocksJump(CoreCluster cluster) => cluster.Settings.LeaseTakers == 0;
 
     /// <summary>
+    /// A learner may lose its disk until it has stored a promotion, or one is committed. After that, a late append from
+    /// its time as a learner could give a log to a voter that has lost its votes. Consensus/README.md names that limit.
+    /// </summary>
+    private static bool MayRefill(CoreServer server, CoreCluster cluster) =>
+        !server.Raft.IsBlank && !cluster.HasHadVote(server.Raft.Id);
+
+    /// <summary>
     /// One founding voter of at least three may lose its disk. The checks never let it vote again. As a learner it
     /// would get a new log and could be promoted, so a run has no demotion then.
     /// </summary>
-    private static bool MayLoseDisk(Raft raft, CoreCluster cluster) =>
-        cluster is { HasLostDisk: false, HasDemoted: false, Settings.Voters: >= 3 }
+    private static bool MayLoseVotes(Raft raft, CoreCluster cluster) =>
+        cluster is { HasLostVotes: false, HasDemoted: false, Settings.Voters: >= 3 }
         && raft.Id.Value <= cluster.Settings.Voters;
 }

@@ -9,9 +9,12 @@ internal readonly record struct Standing(
     /// <summary>Whether the last configuration is committed, and gives this server no vote.</summary>
     public bool IsNonVoter { get; private init; }
 
+    public long ElectionDeadline { get; private init; }
+
     public static Standing Of(Raft raft) =>
         new(raft.Role, raft.Term, raft.Leader, raft.VotedFor, raft.Successor, raft.LastIndex, raft.CommitIndex)
         {
+            ElectionDeadline = raft.ElectionDeadline,
             IsNonVoter = raft.ConfigurationIndex <= raft.CommitIndex && !raft.Configuration.IsVoter(raft.Id),
         };
 }

@@ -42,6 +42,41 @@ internal static class UnusualStarts
 
         // A follower needs a snapshot.
         Of(voters: 3, new(Calm, Crash, 3, For: 20), new(Calm, Write, 1, Count: 3), new(Calm + 10, Snapshot, 1)),
+
+        // It gets the entries from a spill instead.
+        Of(voters: 3, new(Calm, Crash, 3, For: 20), new(Calm, Write, 1, Count: 3), new(Calm + 10, Spill, 1)),
+
+        // A learner loses its disk.
+        WithLearner(voters: 3, new(Calm, LoseDisk, 4)),
+
+        // Only n1 has the promotion of n4. Then n2 wins, reaches only n4, and dies. So n4 blocks n1, and must stand.
+        Of(
+            voters: 3, new(At: 1, TimeOut, 1), new(Calm, Isolate, 1, For: 30), Ask(Promote, 4),
+            new(Calm + 2, TimeOut, 2), new(Calm + 9, Cut, 2, 3, For: 10), new(Calm + 14, Die, 2)) with
+        {
+            HasLearner = true,
+            PreVoters = CoreSettings.AllServers & ~(1 << 4),
+            QuorumCheckers = 0,
+        },
+
+        // Two candidates with slow disks split the vote twice.
+        Of(
+            voters: 2, new(At: 1, TimeOut, 1), new(At: 1, TimeOut, 2), new(Calm, TimeOut, 1), new(Calm, TimeOut, 2))
+            with { HasSlowDisks = true, PreVoters = 0, QuorumCheckers = 0 },
+
+        // A leader removes its only follower during a transfer, for which its slow disk has allowed much time.
+        Of(
+            voters: 2, new(Calm, SlowDisk, 1, For: 40), new(Calm, Write, 1, Count: 1),
+            new(Calm + 41, SlowDisk, 1, For: 40), new(Calm + 41, Write, 1, Count: 1),
+            new(Calm + 83, Remove, 1, 2), new(Calm + 83, Transfer, 1, 2), new(Calm + 86, Die, 2)),
+
+        // A leader with leases has lost a link, and its disk hangs. So it commits nothing, and keeps its quorum.
+        Of(
+            voters: 3, new(Calm, Cut, 1, 3, For: 2 * Long), new(Calm, SlowDisk, 1, For: 2 * Long),
+            new(Calm, Write, 1, Count: 1), new(Calm + Long - 40, Read, 2)) with
+        {
+            LeaseTakers = CoreSettings.AllServers,
+        },
     ];
 
     private static Deviation Ask(DeviationKind change, int member) => new(Calm, change, Server: 1, member);

@@ -26,6 +26,8 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
     [
         old => old with { HasLearner = false },
         old => old with { HasSmallLimits = false },
+        old => old with { HasSlowDisks = false },
+        old => old with { LowPriorities = 0 },
         old => old with { LeaseTakers = 0 },
         old => old with { ShortTimeouts = 0 },
         old => old with { TimeoutChangers = 0 },
@@ -65,7 +67,8 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
         }
 
         var trace = new CoreTrace(world.Scheduler, settings.Servers, incidents);
-        var cluster = new CoreCluster(settings with { Deviations = deviations }, world.Decisions, new(), trace);
+        var cluster = new CoreCluster(
+            settings with { Deviations = deviations }, world.Decisions, new(), new(), trace);
         run.CompleteResult = result => result with
         {
             Servers = trace.Names,

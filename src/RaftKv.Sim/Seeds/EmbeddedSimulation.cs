@@ -21,8 +21,8 @@ internal sealed class EmbeddedSimulation(ScenarioRun run, SeedConfiguration conf
     public void Run()
     {
         run.World.Network.Describe = Wire.FrameText.Describe;
-        // These nodes have no observers, so they reach none of the situations that a sweep counts.
-        run.CompleteResult = result => result with { Situations = new Situations().ByName() };
+        run.CompleteResult = result => result with { Situations = _cluster.Checks.Situations.ByName() };
+        run.NoteCheck(SeedChecks.Invariants.Name);
         run.NoteCheck(SeedChecks.Programs.Name);
         _cluster.Start(_cluster.Programs, inits: true);
         run.Repeat("write", _cluster.Client, configuration.ElectionTimeout / 2, WriteAsync);

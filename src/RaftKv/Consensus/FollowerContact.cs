@@ -21,12 +21,22 @@ internal sealed class FollowerContact(Progress follower, RaftOptions options)
     /// <summary>The end of the follower's promise for the leader's <see cref="Lease"/>.</summary>
     public long PromisedUntil { get; set; } = long.MinValue;
 
+    /// <summary>When the follower last turned out to have lost its data. Earlier rounds bring no promise.</summary>
+    public long PromisesForgottenAt { get; private set; } = long.MinValue;
+
     /// <summary>Starts again for a new leader.</summary>
     public void Restart(long now)
     {
         LastMessageAt = now;
         FollowedAt = long.MinValue;
         PromisedUntil = long.MinValue;
+    }
+
+    /// <summary>Notes that the follower has lost its data.</summary>
+    public void ForgetPromises(long now)
+    {
+        PromisedUntil = long.MinValue;
+        PromisesForgottenAt = now;
     }
 
     /// <summary>Ends the follower's silence.</summary>

@@ -11,9 +11,10 @@ namespace RaftKv.Consensus;
 /// the leader and the voters with a running promise are a quorum. Every election needs one of them.
 /// </para>
 /// <para>
-/// A running voter keeps its promise through CheckQuorum, because it promises at most its own election timeout. It
-/// stores that time before it first promises it. After a restart it waits for the stored time, whatever its options
-/// are then. So the leader assumes nothing about a voter's options or release: without a promise, a read takes a round.
+/// A voter notes the end of each promise, and checks it wherever it stands or votes. It promises at most its own
+/// election timeout, and stores that time before it first promises it. After a restart it waits for the stored time,
+/// whatever its options are then. So the leader assumes nothing about a voter's options or release: without a promise,
+/// a read takes a round.
 /// </para>
 /// <para>
 /// A promise ends early only if no lease relies on it: the leader itself stands again, it has given up its lease for a
@@ -47,14 +48,14 @@ internal sealed class Lease(RaftOptions options, Func<NodeId, Progress?> followe
     public void GiveUp() => _isOffered = false;
 
     /// <summary>Notes the promise in a response to the round that began at <paramref name="begunAt"/>.</summary>
-    public void Extend(Progress follower, in AppendReply reply, long begunAt)
+    public void Extend(Progress follower, in AppendReply reply, long begunAt, long now)
     {
         var contact = follower.Contact;
         var promise = Math.Min(reply.Promise.Ticks, LongestPromise.Ticks);
-        // A follower that has lost its data has forgotten its promises, too.
+        // A follower that has lost its data has forgotten its promises, too. Some of them may still be on their way.
         if (reply.IsBlank || follower.HasLostEntries)
-            contact.PromisedUntil = long.MinValue;
-        else if (promise > 0)
+            contact.ForgetPromises(now);
+        else if (promise > 0 && begunAt > contact.PromisesForgottenAt)
             contact.PromisedUntil = Math.Max(contact.PromisedUntil, begunAt + (long)(promise * _safeShare));
     }
 

@@ -35,7 +35,7 @@ public sealed partial class Raft
     private void EnterTerm(Term term, NodeId vote)
     {
         (Term, VotedFor) = (term, vote);
-        _electionTimer.DrawTimeout();
+        _electionTimer.EnterTerm();
     }
 
     private void BecomeFollower()
@@ -47,8 +47,21 @@ public sealed partial class Raft
         Leader = NodeId.None;
     }
 
+    /// <summary>Begins a candidacy. Only a successor begins one elsewhere, when its leader tells it to.</summary>
+    private void Stand()
+    {
+        if (DiskHangs || KeepsPromise(_now))
+            PostponeElection();
+        else if (_options.PreVote || _blocksElection)
+            StartPreElection();
+        else
+            StartElection(isTransfer: false);
+    }
+
     private void StartElection(bool isTransfer)
     {
+        if (!isTransfer)
+            CheckNoPromise();
         ElectionsStarted++;
         if (isTransfer)
             Report(NoticeKind.ToldToStand, Leader);
@@ -62,7 +75,7 @@ public sealed partial class Raft
         _electionTimer.Restart(_now);
         // This server's own vote counts, and the requests are sent, when term and vote are durable.
         _votes.Clear();
-        _electionNumber = ++_lastNumber;
+        _electionNumber = ++_lastBallot;
         _isTransfer = isTransfer;
         AskForVotes();
     }
@@ -84,7 +97,7 @@ public sealed partial class Raft
                 continue;
             Send(
                 Role == Role.PreCandidate
-                    ? new Message(Id, voter.Id, Term, _lastPreElection, new PreVote(Log.LastIndex, Log.LastTerm))
+                    ? new Message(Id, voter.Id, Term, _lastBallot, new PreVote(Log.LastIndex, Log.LastTerm))
                     : new Message(
                         Id, voter.Id, Term, _electionNumber,
                         new RequestVote(Log.LastIndex, Log.LastTerm, _isTransfer)),
@@ -196,7 +209,7 @@ public sealed partial class Raft
         Role = Role.Leader;
         Leader = Id;
         _blocksElection = false;
-        _electionTimer.EndHurry();
+        _electionTimer.EndElections();
         ForgetRemovedMembers();
         _rounds.Restart(_now);
         _lease.Restart();
@@ -219,7 +232,7 @@ public sealed partial class Raft
         _predecessor = leader;
         _blocksElection = false;
         _lastContact = _lastMessageAt = _now;
-        _electionTimer.EndHurry();
+        _electionTimer.EndElections();
         _electionTimer.Restart(_now);
     }
 }

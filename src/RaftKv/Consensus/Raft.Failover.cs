@@ -52,7 +52,7 @@ public sealed partial class Raft
     {
         // The only voter has no leader to wait for, and no rival.
         if (server == NodeId.None && IsOnlyVoter)
-            _electionTimer.StandBy(Math.Max(_now, _earlierPromiseEnd));
+            _electionTimer.StandBy(Math.Max(_now, _promisedUntil));
         // Without these options, a single server could depose a leader that the others still hear.
         if (!_options.PreVote || !_options.CheckQuorum || Role != Role.Follower || !CanCampaign || server != Leader)
             return;

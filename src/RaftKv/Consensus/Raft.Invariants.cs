@@ -41,6 +41,12 @@ public sealed partial class Raft
             Violated("own vote is durable", $"elected in term {Term}, durable {DurableHardState}");
     }
 
+    private void CheckNoPromise()
+    {
+        if (KeepsPromise(_now))
+            Violated("a promise is kept", $"stands {_promisedUntil - _now} ticks before the end of its promise");
+    }
+
     private void CheckTruncation(LogIndex index)
     {
         if (Role == Role.Leader)

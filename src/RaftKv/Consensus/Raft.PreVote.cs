@@ -8,8 +8,9 @@ public sealed partial class Raft
     private NodeId _lastLeader;
     private long _lastContact;
 
-    // A pre-election has no term of its own, so only its number tells it from one before a restart.
-    private long _lastPreElection;
+    // The number of the last pre-election or election. Only this number tells its answers from those of an earlier
+    // start: a pre-election has no term of its own, and a learner that has lost its disk may stand for a term again.
+    private long _lastBallot;
 
     /// <summary>Finds out whether this server could win an election. Changes nothing but its role.</summary>
     private void StartPreElection()
@@ -22,7 +23,7 @@ public sealed partial class Raft
         _electionTimer.DrawTimeout();
         _electionTimer.Restart(_now);
         _preVotes.Clear();
-        _lastPreElection++;
+        _lastBallot++;
         AskForVotes();
         CountPreVote(Id, granted: true);
     }
@@ -48,7 +49,7 @@ public sealed partial class Raft
 
     private void OnPreVoteReply(in Message message)
     {
-        if (Role == Role.PreCandidate && message.Number == _lastPreElection)
+        if (Role == Role.PreCandidate && message.Number == _lastBallot)
             CountPreVote(message.From, message.PreVoteReply.Granted);
         else if (message.Number == TrialNumber)
             OnTrialReply(message.PreVoteReply);

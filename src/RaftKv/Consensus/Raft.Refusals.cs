@@ -31,6 +31,8 @@ public sealed partial class Raft
         MessageKind.AppendEntries or MessageKind.InstallSnapshot => sender is not null || MayLeadUnknown(message),
         // A leader knows every committed configuration. A candidate that is in none of them cannot win.
         MessageKind.RequestVote => sender is not null || Role != Role.Leader,
+        // A learner stands only with pre-votes. It gets this message only if it has lost its promotion with its disk.
+        MessageKind.TimeoutNow when _blocksElection => false,
         // These messages belong to a term that both sides already know.
         MessageKind.TimeoutNow or MessageKind.ReadIndexReply => message.From == Leader && message.Term == Term,
         MessageKind.ReadIndex => sender is not null && message.Term <= Term,

@@ -128,7 +128,7 @@ public sealed partial class Raft
         if (blank.IsRemoved || _configurations.IsVoter(blank.Id, CommitIndex))
             return false;
         // A later leader may have promoted a learner before its loss. A round from after the loss rules that out.
-        return blank.Match == LogIndex.Zero || _rounds.Confirmed > blank.BlankSinceRound;
+        return _rounds.Confirmed > blank.BlankSinceRound;
     }
 
     private void SendProbe(Progress follower)
@@ -193,7 +193,7 @@ public sealed partial class Raft
         // A follower that has lost its disk may have voted for another leader. Its response confirms no round.
         follower.Answered(reply.IsBlank || follower.HasLostEntries ? 0 : reply.Round, _now);
         ConfirmRounds();
-        _lease.Extend(follower, reply, _rounds.BegunAt(reply.Round));
+        _lease.Extend(follower, reply, _rounds.BegunAt(reply.Round), _now);
         if (follower.State == ReplicationState.Snapshot)
             follower.SnapshotProgress.HeartbeatAnswered(message.Number, _now);
         if (reply.Accepted)
@@ -204,7 +204,11 @@ public sealed partial class Raft
         }
 
         var agreement = Log.LastWithTermAtMost(reply.Index, reply.ConflictTerm);
+        var wasBlank = follower.IsBlank;
         follower.Rejected(message.Number, agreement, reply.IsBlank, _rounds.Last, _lastNumber + 1);
+        // A new learner should not wait a heartbeat interval for the round that MayFill needs.
+        if (follower.IsBlank && !wasBlank)
+            Beat();
     }
 
     private void Accepted(Progress follower, long number, LogIndex index)

@@ -48,7 +48,7 @@ public sealed partial class Raft
         _lastContact = now;
         // Start with new numbers, because responses to requests from before the restart may still arrive.
         _lastAsked = (long)random(1 << 30) << 32;
-        _lastPreElection = _lastAsked;
+        _lastBallot = _lastAsked;
 
         Log = Recover(recovered);
         Snapshot = recovered.Snapshot;
@@ -59,9 +59,10 @@ public sealed partial class Raft
         OnConfigurationChanged();
         _durability = new Durability(Log.LastIndex, recovered.HardState);
         _pace = new SnapshotPace(options.SnapshotBytesPerSecond);
-        EnterTerm(recovered.HardState.Term, recovered.HardState.VotedFor);
+        (Term, VotedFor) = recovered.HardState;
         RecoverPromises(recovered.Promises);
         Role = Role.Follower;
+        _electionTimer.DrawTimeout();
         _electionTimer.Restart(_now);
         CheckInvariants();
     }
@@ -242,12 +243,8 @@ public sealed partial class Raft
             ForgetLeader();
         else if (IsFlushingVote && Leader == NodeId.None)
             _electionTimer.Restart(_now);
-        else if (DiskHangs || KeepsEarlierPromise(_now))
-            PostponeElection();
-        else if (_options.PreVote || _blocksElection)
-            StartPreElection();
         else
-            StartElection(isTransfer: false);
+            Stand();
     }
 
     private void OnMessage(in Message message)
@@ -266,8 +263,11 @@ public sealed partial class Raft
                 Report(NoticeKind.Transferred, Successor);
             else if (Role == Role.Leader)
                 Report(NoticeKind.HigherTerm, message.From, message.Term.Value);
+            var isOutrun = Role != Role.Leader && message.Kind is MessageKind.VoteReply or MessageKind.PreVoteReply;
             EnterTerm(message.Term, NodeId.None);
             BecomeFollower();
+            if (isOutrun)
+                _electionTimer.Overtake(_now);
         }
 
         switch (message.Kind)

@@ -28,15 +28,15 @@ public sealed record RaftOptions
     /// <summary>
     /// A priority from 0 to <see cref="HighestPriority"/>. For each step below the highest, this server waits one more
     /// <see cref="ElectionTimeout"/> before it starts an election. So it becomes the leader only if servers with a
-    /// higher priority are down, cut off or behind. It does not step down when such a server returns; use a leadership
-    /// transfer for that.
+    /// higher priority are down, cut off or behind, or have failed in two elections. It does not step down when such a
+    /// server returns; use a leadership transfer for that.
     /// </summary>
     public int ElectionPriority { get; init; } = HighestPriority;
 
     /// <summary>
     /// Whether this server asks for pre-votes before it raises the term (dissertation §9.6). So a server that was cut
     /// off does not depose a working leader when it returns. Every server answers pre-votes, even if its own setting is
-    /// off.
+    /// off, and a learner that has to stand always asks for them.
     /// </summary>
     public bool PreVote { get; init; } = true;
 

@@ -12,6 +12,12 @@ internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateM
     // A start that fails and a host that stops may both wait for these.
     private readonly List<Task> _releases = [];
 
+    /// <summary>Creates an observer for the replica of a group.</summary>
+    public Func<GroupId, ReplicaObserver>? Observer { get; init; }
+
+    /// <summary>Called when the replica of a group has started, before it does anything.</summary>
+    public Action<GroupId, IReplica>? Started { get; init; }
+
     /// <summary>Creates a machine in its initial state.</summary>
     public IStateMachine<TResult> Create(GroupId group, NodePlatform platform)
     {

@@ -139,7 +139,9 @@ internal sealed class MachineNode<TResult> : IMemberNode
         for (var number = 0; number < options.MachineGroups; number++)
         {
             var group = new GroupId(number);
-            var replica = await Node.StartGroupAsync(group, settings, machines.Create(group, Node.Platform));
+            var machine = machines.Create(group, Node.Platform);
+            var replica = await Node.StartGroupAsync(group, settings, machine, machines.Observer?.Invoke(group));
+            machines.Started?.Invoke(group, replica);
             _replicas.Add(replica);
             replica.Failed += options.Failed;
             var channels = new MemberChannels(Node, group);

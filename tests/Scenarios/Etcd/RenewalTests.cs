@@ -91,6 +91,53 @@ public sealed class RenewalTests
         });
 
     [Fact]
+    public void On_a_slow_disk_each_call_in_a_row_waits_for_one_flush() =>
+        Run(ProtocolVersions.Supported.Newest, async (rig, _, member) =>
+        {
+            await member.PutAsync("key");
+            await rig.SleepAsync(Rig.Moment);
+            rig.Host.DiskFaults.LeastFlushTime = Rig.Ms(600);
+
+            for (var id = 1; id <= 4; id++)
+                await TakesOneFlush(member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = 60 }));
+            for (var id = 1; id <= 4; id++)
+            {
+                var renewal = Renew(member, id);
+                renewal.EndRequests();
+                await TakesOneFlush(renewal.End);
+            }
+
+            await TakesOneFlush(member.PutAsync("key"));
+
+            async Task TakesOneFlush(Task call)
+            {
+                var began = rig.Now;
+                await call;
+                Assert.InRange(rig.Now - began, Rig.Ms(600), Rig.Ms(900));
+            }
+        });
+
+    /// <summary>The client counts from its answer, and renews a second before the end.</summary>
+    [Theory]
+    [InlineData(3, 2_500)]
+    [InlineData(5, 4_700)]
+    [InlineData(10, 2_000)]
+    public void A_lease_lasts_its_whole_time_from_a_late_answer(int seconds, int stallMs) =>
+        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        {
+            await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = seconds });
+            rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + Rig.Ms(stallMs)).Ticks;
+            var renewal = Renew(member, 1);
+            renewal.EndRequests();
+            await renewal.End;
+
+            await rig.SleepAsync(TimeSpan.FromSeconds(seconds) - Rig.Ms(200));
+            Assert.True(cluster.Leader.StateMachine.State.Leases.Contains(1));
+            await rig.SleepAsync(Rig.Ms(2_000));
+            Assert.False(cluster.Leader.StateMachine.State.Leases.Contains(1));
+        });
+
+    [Fact]
     public void A_lease_that_is_revoked_behind_a_late_renewal_stays_revoked() =>
         Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
         {

@@ -75,7 +75,7 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
 
         node.FollowedAt = raft.Now;
         CheckLeader(node, raft);
-        if (raft.Role == Role.Candidate && raft.Term > node.Term && raft.Options.PreVote
+        if (raft.Role == Role.Candidate && raft.Term > node.Term && (raft.Options.PreVote || IsLearner(raft))
             && !_chosen.Contains((node.Id, raft.Term)))
             CheckPreVotes(node, raft);
         if (raft.IsReplacingLeader && _newestLeader.TakesLeases && node.Answered.Term == _newestLeader.Term)
@@ -100,6 +100,10 @@ internal sealed class Beliefs(NodeViews nodes, ElectionSafety elections, Committ
                     + $"{rival.TermAt(rival.LastIndex)}");
         }
     }
+
+    /// <summary>A learner may have forgotten a term that it has led, so it needs pre-votes with any options.</summary>
+    private static bool IsLearner(Raft raft) =>
+        raft.ConfigurationIndex <= raft.CommitIndex && !raft.Configuration.IsVoter(raft.Id);
 
     private static void CheckDiskDelay(NodeView node, Raft raft)
     {

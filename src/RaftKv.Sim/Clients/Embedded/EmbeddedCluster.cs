@@ -23,7 +23,8 @@ internal sealed class EmbeddedCluster
         World = world;
         ElectionTimeout = configuration.ElectionTimeout;
         Founders = new(Enumerable.Range(1, 3).Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Voter)));
-        Programs = [.. Founders.Members.Select(member => new EmbeddedProgram(world, _settings, member, Founders))];
+        Checks = new EmbeddedGroups(world, Founders.Members.Count);
+        Programs = [.. Founders.Members.Select(each => new EmbeddedProgram(world, _settings, each, Founders, Checks))];
         Client = world.AddNode(Root, _ => { });
         Client.Start();
     }
@@ -33,6 +34,8 @@ internal sealed class EmbeddedCluster
     public TimeSpan ElectionTimeout { get; }
 
     public Configuration Founders { get; }
+
+    public EmbeddedGroups Checks { get; }
 
     public EmbeddedProgram[] Programs { get; }
 

@@ -72,6 +72,8 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
         }
 
         RequireWrites(cluster.Programs, cluster.Groups.Skip(1), "without the first group");
+        if (deletes)
+            cluster.Checks.Forget(cluster.Programs[0].Directory, GroupId.First);
         foreach (var program in cluster.Programs.Where(each => !each.Groups.Contains(GroupId.First)))
         {
             program.Inits = deletes;

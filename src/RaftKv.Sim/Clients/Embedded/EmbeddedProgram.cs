@@ -6,6 +6,7 @@ using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -30,14 +31,17 @@ internal sealed class EmbeddedProgram
     private readonly Configuration _founders;
     private readonly SortedDictionary<GroupId, Replica<string?>> _replicas = [];
     private readonly IDecisions _delays;
+    private readonly EmbeddedGroups _checks;
 
     // The asynchronous machines of the last start. Each leaves its state to the next one, whatever the directory is.
     private readonly Dictionary<GroupId, SlowMachine<string?>> _slow = [];
     private RaftNode? _node;
     private bool _isInstalled;
 
-    public EmbeddedProgram(SimWorld world, EmbeddedSettings settings, Member self, Configuration founders)
+    public EmbeddedProgram(
+        SimWorld world, EmbeddedSettings settings, Member self, Configuration founders, EmbeddedGroups checks)
     {
+        _checks = checks;
         _settings = settings;
         _founders = founders;
         _delays = world.Decisions.Stream(Lanes.Cluster.MachineDelays);
@@ -152,7 +156,14 @@ internal sealed class EmbeddedProgram
         };
         if (Inits && !NewStorage.HasData(await platform.Disk.ListAsync()))
             await options.FoundAsync(Self.Id, _founders, platform.Disk);
-        var hosted = await MachineNode<string?>.StartAsync(options, new(CreateSlow), platform);
+        // An asynchronous machine restores its state later than its replica says so. Only reads can compare it.
+        var observers = new Dictionary<GroupId, EmbeddedGroups.Observer>();
+        var machines = new GroupMachines<string?>(CreateSlow)
+        {
+            Observer = group => observers[group] = _checks.Observe(Directory, group, () => default),
+            Started = (group, replica) => observers[group].Begin(replica.Raft),
+        };
+        var hosted = await MachineNode<string?>.StartAsync(options, machines, platform);
         foreach (var (number, replica) in hosted.Replicas.Index())
             _replicas[new GroupId(number)] = replica;
         hosted.Node.Serve(Service, ProposeAsync);
@@ -171,7 +182,11 @@ internal sealed class EmbeddedProgram
     private async Task<RaftNode> StartStoreAsync(NodePlatform platform)
     {
         var options = ServerOptions();
-        Store = await KvServer.StartAsync(options, platform);
+        EmbeddedGroups.Observer? observer = null;
+        Store = await KvServer.StartAsync(
+            options, platform,
+            machine => observer = _checks.Observe(Directory, GroupId.First, () => ReplicaState.Of(machine)));
+        observer!.Begin(Store.Replica.Raft);
         // Only the first member has the etcd API. These are its services, without the web server.
         if (_settings.Ending == EmbeddedEnding.Users && Self.Id.Value == 1)
         {
@@ -194,8 +209,13 @@ internal sealed class EmbeddedProgram
         return node;
     }
 
-    private async Task StartGroupAsync(RaftNode node, GroupId group) =>
-        _replicas[group] = await node.StartGroupAsync(group, ReplicaOptions(), new TextTable());
+    private async Task StartGroupAsync(RaftNode node, GroupId group)
+    {
+        var table = new TextTable();
+        var observer = _checks.Observe(Directory, group, () => table.Hash);
+        _replicas[group] = await node.StartGroupAsync(group, ReplicaOptions(), table, observer);
+        observer.Begin(_replicas[group].Raft);
+    }
 
     private async Task<ReadOnlyMemory<byte>> ProposeAsync(GroupId group, ReadOnlyMemory<byte> request) =>
         new[] { (byte)(await _replicas[group].ProposeAsync(request)).Status };

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Text;
 using System.Text.Json;
 using RaftKv.Consensus;
@@ -11,6 +12,9 @@ internal sealed class TextTable : IStateMachine<string?>
     public const string FatalKey = "fatal";
 
     private SortedDictionary<string, string> _values = new(StringComparer.Ordinal);
+
+    /// <summary>A hash of all keys and values.</summary>
+    public ulong Hash => XxHash3.HashToUInt64(JsonSerializer.SerializeToUtf8Bytes(_values));
 
     public string? WhyUnreadable(ReadOnlyMemory<byte> command) =>
         command.Span.Contains((byte)'=') ? null : "the command has no value";

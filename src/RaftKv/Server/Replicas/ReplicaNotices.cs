@@ -85,7 +85,7 @@ internal sealed class ReplicaNotices(
     /// <summary>Explains why a restarted voter takes no part in elections yet.</summary>
     public void Started(TimeSpan earlierPromise)
     {
-        if (!raft.KeepsEarlierPromise(raft.Now) || !raft.Configuration.IsVoter(raft.Id))
+        if (!raft.KeepsPromise(raft.Now) || !raft.Configuration.IsVoter(raft.Id))
             return;
         var text = $"takes no part in elections for up to {Milliseconds(earlierPromise.Ticks)}: "
             + "it promised that before its restart, so that a leader could answer reads by a lease";

@@ -35,6 +35,23 @@ public sealed class ExploreTests : IDisposable
         Assert.Contains("but --depth needs more --steps", output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void A_rule_that_few_schedules_reach_is_named_and_is_no_pass()
+    {
+        var reached = new ReachedRules();
+        foreach (var rule in Enum.GetValues<CoreRule>())
+            reached.Reach(rule);
+        reached.BeginSchedule();
+        foreach (var rule in Enum.GetValues<CoreRule>().Except([CoreRule.LearnerStands]))
+            reached.Reach(rule);
+        using var output = new StringWriter();
+
+        Assert.True(ExploreCommand.ReportRules(reached, leastSchedules: 1, TextWriter.Null));
+        Assert.False(ExploreCommand.ReportRules(reached, leastSchedules: 2, output));
+
+        Assert.Contains("reached these rules: a learner stands. ", $"{output}", StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("finding.json")]
     [InlineData("")]
