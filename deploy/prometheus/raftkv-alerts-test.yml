@@ -54,6 +54,34 @@ tests:
           - exp_labels: { severity: critical, job: raftkv }
             exp_annotations: { summary: "If one more node fails, nobody can read or write" }
 
+  - name: a node that is behind still counts for the majority, and one that is stuck does not
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raftkv",instance="a"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="b"}', values: "1x30" }
+      - { series: 'up{job="raftkv",instance="c"}', values: "1x30" }
+      - { series: 'raftkv_member_condition{job="raftkv",instance="a",cause="none"}', values: "0x30" }
+      - { series: 'raftkv_member_condition{job="raftkv",instance="c",cause="disk_full"}', values: "1x10 2x20" }
+      - { series: 'raftkv_member_condition{job="raftkv",instance="d",cause="no_member"}', values: "1x30" }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: RaftKvMemberNotCurrent }
+      - { eval_time: 10m, alertname: RaftKvMajorityInDanger }
+      - eval_time: 10m
+        alertname: RaftKvMemberNotCurrent
+        exp_alerts:
+          - exp_labels: { severity: warning, job: raftkv, instance: c, cause: disk_full }
+            exp_annotations: { summary: "c is behind (disk_full), and sends its clients to the other nodes" }
+      - eval_time: 15m
+        alertname: RaftKvMemberNotCurrent
+        exp_alerts:
+          - exp_labels: { severity: warning, job: raftkv, instance: c, cause: disk_full }
+            exp_annotations: { summary: "c is stuck (disk_full), and sends its clients to the other nodes" }
+      - eval_time: 15m
+        alertname: RaftKvMajorityInDanger
+        exp_alerts:
+          - exp_labels: { severity: critical, job: raftkv }
+            exp_annotations: { summary: "If one more node fails, nobody can read or write" }
+
   - name: learners do not count
     interval: 1m
     input_series:

@@ -12,9 +12,11 @@ groups:
 
       - alert: RaftKvMajorityInDanger
         # A majority of n voters is floor(n / 2) + 1. Learners do not count, whether they are up or down.
+        # A stuck node counts as down.
         expr: >-
           sum by (job, cluster) (
-            up{job="raftkv"}
+            (0 * up{job="raftkv"} and on (job, cluster, instance) raftkv_member_condition{job="raftkv"} == 2
+              or up{job="raftkv"})
             unless on (job, cluster, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
           <= 1 + floor(count by (job, cluster) (
             up{job="raftkv"}
@@ -36,6 +38,16 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} knows no leader"
+
+      - alert: RaftKvMemberNotCurrent
+        # A lack of a leader has its own alert, and a node that waits to be added needs none.
+        expr: raftkv_member_condition{job="raftkv",cause!~"no_leader|no_member"} > 0
+        for: 3m
+        labels: { severity: warning }
+        annotations:
+          summary: >-
+            {{ $labels.instance }} is {{ if eq $value 2.0 }}stuck{{ else }}behind{{ end }}
+            ({{ $labels.cause }}), and sends its clients to the other nodes
 
       - alert: RaftKvShardsDown
         # Counting leaders also finds a shard without any running copy. Nodes before release 0.10.0 report no count.

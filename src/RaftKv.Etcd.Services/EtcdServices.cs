@@ -156,6 +156,9 @@ internal sealed class EtcdServices : IDisposable
         using var onLoss = method.IsStream && call.RequiresLeader
             ? call.FailSoonOn(EtcdException.NoLeader, _member.LeaderLost)
             : default;
+        using var onBehind = method.Needs == MemberNeed.Current
+            ? call.FailSoonOn(EtcdException.Elsewhere, _member.Mover.FellBehind)
+            : default;
         using var onTokensEnded = !string.IsNullOrEmpty(call.Token)
             ? call.FailSoonOn(Tokens.Invalid, _rules.TokensEnded)
             : default;
@@ -169,9 +172,12 @@ internal sealed class EtcdServices : IDisposable
         EtcdException? failure = null;
         try
         {
-            _memberRules.RequireFiles(method);
             if (!method.ServesOnLearner)
                 _memberRules.RequireVoter();
+            await _member.Mover.RequireAsync(method.Needs, call);
+            // A call that waits may propose one write after another.
+            call.MayMove = method is { Needs: MemberNeed.FirstRead } or { Needs: MemberNeed.Leader, Waits: false };
+            _memberRules.RequireFiles(method);
             if (_rules.Current is null && (!method.ServesAlone || _memberRules.NeedsLogin))
                 await WaitForUsersAsync(call);
             if (method is { ReservesFirst: true, Waits: false })

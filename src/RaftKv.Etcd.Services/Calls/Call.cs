@@ -107,6 +107,9 @@ internal abstract class Call : IClientFlow, IWriteCaller
     /// <summary>Whether a watch of this stream has begun in the past, as after a broken stream.</summary>
     public bool IsResumed { get; set; }
 
+    /// <summary>Whether the call has surely proposed nothing, so that its client may repeat it elsewhere.</summary>
+    public bool MayMove { get; set; }
+
     private ExitQueue Exit => _setup!.Exit;
 
     private Reservation Reservation => _reservation ??= new Reservation(Exit, this);

@@ -34,6 +34,12 @@ internal sealed class EtcdException(GrpcStatus status, string message) : Excepti
     /// <summary>This member knows no leader. Clients end their watches, and go to another one.</summary>
     public static EtcdException NoLeader() => Of(GrpcStatus.Unavailable, "no leader");
 
+    /// <summary>
+    /// This member cannot serve, and has done nothing for the call. The text is gRPC's for a call that was never sent,
+    /// so etcd's Go client repeats even a write at the next member. It must never follow a proposal.
+    /// </summary>
+    public static EtcdException Elsewhere() => new(GrpcStatus.Unavailable, "there is no connection available");
+
     /// <summary>The client has left.</summary>
     public static EtcdException Cancelled() => new(GrpcStatus.Cancelled, "context canceled");
 

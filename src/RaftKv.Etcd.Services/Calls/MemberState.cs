@@ -22,6 +22,7 @@ internal sealed class MemberState : IDisposable
     {
         (_replica, _electionTimeout) = (replica, electionTimeout);
         _timer = time.CreateIdleTimer(Check);
+        Mover = new ClientMover(replica, time);
         replica.Notices.Changed += ArmIfInDoubt;
         replica.Ended += _ended.Cancel;
         if (replica.IsStopped)
@@ -41,6 +42,9 @@ internal sealed class MemberState : IDisposable
     /// <summary>Ends when the removal of this member is committed, or when it or its replica stops.</summary>
     public CancellationToken Ended => _ended.Token;
 
+    /// <summary>Sends clients elsewhere while this member is not current.</summary>
+    public ClientMover Mover { get; }
+
     /// <summary>Knows of a removal that this member has missed.</summary>
     public RemovalCheck? Removal { get; init; }
 
@@ -53,6 +57,7 @@ internal sealed class MemberState : IDisposable
         _replica.Notices.Changed -= ArmIfInDoubt;
         _replica.Ended -= _ended.Cancel;
         _timer.Dispose();
+        Mover.Dispose();
         _ended.Cancel();
     }
 

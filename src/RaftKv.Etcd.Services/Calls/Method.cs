@@ -32,6 +32,9 @@ internal sealed record Method(
     /// <summary>Whether a member answers before it has found a leader, unless the caller needs a login.</summary>
     public bool ServesAlone { get; init; }
 
+    /// <summary>What a call needs of the member.</summary>
+    public MemberNeed Needs { get; init; }
+
     /// <summary>The first <see cref="Call.Action"/>. The service adds details when it has read the request.</summary>
     public string? Action { get; init; }
 
@@ -87,6 +90,10 @@ internal sealed record Method(
     /// <summary>Creates a method with many requests or responses. It checks the permissions itself.</summary>
     public static Method Stream(string path, string jsonPaths, MessageParser parser, Func<Call, Task> run) =>
         new(path, Split(jsonPaths), parser, IsStream: true, run);
+
+    /// <summary>Marks the methods of a service whose work the leader does, unless a method needs more.</summary>
+    public static IEnumerable<Method> AtLeader(params Method[] methods) =>
+        methods.Select(method => method.Needs == MemberNeed.None ? method with { Needs = MemberNeed.Leader } : method);
 
     /// <summary>Permits a request to every user.</summary>
     public static void ForEveryUser<T>(Access access, T request)

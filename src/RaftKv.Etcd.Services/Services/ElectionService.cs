@@ -9,17 +9,16 @@ namespace RaftKv.Etcd.Services;
 /// <summary>The service <c>v3electionpb.Election</c>: a lock whose holder tells a value.</summary>
 internal sealed class ElectionService(Store store, WaitingQueue queue, CallAccess access)
 {
-    public IEnumerable<Method> Methods =>
-    [
+    public IEnumerable<Method> Methods => Method.AtLeader(
         Method.Unary("/v3electionpb.Election/Campaign", "election/campaign", CampaignRequest.Parser,
             (caller, request) => WaitingQueue.Permit(caller, request.Name, request.Lease), CampaignAsync)
             with { Waits = true },
         Method.SelfChecking(
             "/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser, ProclaimAsync),
         Method.SelfChecking("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser, LeaderAsync),
-        Method.Stream("/v3electionpb.Election/Observe", "election/observe", LeaderRequest.Parser, ObserveAsync),
-        Method.SelfChecking("/v3electionpb.Election/Resign", "election/resign", ResignRequest.Parser, ResignAsync),
-    ];
+        Method.Stream("/v3electionpb.Election/Observe", "election/observe", LeaderRequest.Parser, ObserveAsync)
+            with { Needs = MemberNeed.Current },
+        Method.SelfChecking("/v3electionpb.Election/Resign", "election/resign", ResignRequest.Parser, ResignAsync));
 
     private static KvRequest Put(LeaderKey leader, ByteString value) =>
         KvRequest.Put(RangeConversion.ToKey(leader.Key), value.Memory) with

@@ -23,7 +23,8 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
     public IEnumerable<Method> Methods =>
     [
         OfKeys("Range", "kv/range", RangeRequest.Parser, ReadAsync) with { ServesOnLearner = true },
-        Method.Stream("/etcdserverpb.KV/RangeStream", "", RangeRequest.Parser, StreamRangeAsync),
+        Method.Stream("/etcdserverpb.KV/RangeStream", "", RangeRequest.Parser, StreamRangeAsync)
+            with { Needs = MemberNeed.FirstRead },
         OfKeys("Put", "kv/put", PutRequest.Parser, PutAsync),
         OfKeys("DeleteRange", "kv/deleterange", DeleteRangeRequest.Parser, DeleteAsync),
         OfKeys("Txn", "kv/txn", TxnRequest.Parser, TransactAsync),
@@ -35,7 +36,8 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
     private static Method OfKeys<TRequest>(
         string name, string jsonPath, MessageParser<TRequest> parser, Func<TRequest, Call, Task> answer)
         where TRequest : class, IMessage<TRequest> =>
-        Method.Chunked($"/etcdserverpb.KV/{name}", jsonPath, parser, answer) with { ReservesFirst = false };
+        Method.Chunked($"/etcdserverpb.KV/{name}", jsonPath, parser, answer)
+            with { ReservesFirst = false, Needs = MemberNeed.FirstRead };
 
     /// <summary>A transaction without any key needs no login.</summary>
     private static bool HasKeys(TxnRequest request) => request.Compare.Count > 0 || request.Success
@@ -65,7 +67,7 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         RangeConversion.Check(request);
         var range = RangeConversion.ToScan(request.Key, request.RangeEnd);
         var get = await access.PermitAsync(new(KvOperation.Scan, KvKey.Empty) { Range = range, IsOfEtcd = true }, call);
-        await store.Reads.PassBarrierAsync(call.Cancellation);
+        await store.Reads.PassBarrierAsync(call);
         await SendKeyAsync(request, get, call);
     }
 

@@ -17,8 +17,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
     private readonly Renewals _renewals = new(store);
     private readonly RenewalBudget _budget = new(store.Node.Memory, store.Limits.RenewalsAtATime);
 
-    public IEnumerable<Method> Methods =>
-    [
+    public IEnumerable<Method> Methods => Method.AtLeader(
         Method.Unary("/etcdserverpb.Lease/LeaseGrant", "lease/grant", LeaseGrantRequest.Parser, Method.ForEveryUser,
             GrantAsync),
         Method.Unary(
@@ -31,8 +30,7 @@ internal sealed class LeaseService(Store store, CallAccess access)
             LeaseTimeToLiveRequest.Parser, Method.ForEveryUser, TimeToLiveAsync) with { ReservesFirst = false },
         Method.Unary(
             "/etcdserverpb.Lease/LeaseLeases", "lease/leases kv/lease/leases", LeaseLeasesRequest.Parser,
-            Method.ForEveryUser, ListAsync),
-    ];
+            Method.ForEveryUser, ListAsync));
 
     /// <summary>Grants a lease.</summary>
     /// <param name="seconds">The time to live.</param>
@@ -118,6 +116,8 @@ internal sealed class LeaseService(Store store, CallAccess access)
 
     private async Task<LeaseKeepAliveResponse> RenewAsync(long id, Call call)
     {
+        // The stream may be older than the member's fault. Its earlier renewals are answered first.
+        await store.Mover.RequireAsync(MemberNeed.Leader, call);
         var renew = await access.PermitAsync(KvRequest.RenewLease(id), call);
         var (revision, ttl) = id != 0
             ? await _renewals.RenewAsync(renew, call.Cancellation)

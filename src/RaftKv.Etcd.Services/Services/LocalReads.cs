@@ -48,7 +48,7 @@ internal sealed class LocalReads(
     {
         using var span = Tracing.IsWanted ? Tracing.Start($"{request.Operation}", ActivityKind.Client) : null;
         if (consistency != ReadConsistency.Stale)
-            await PassBarrierAsync(cancellationToken);
+            await (call is null ? PassBarrierAsync(cancellationToken) : PassBarrierAsync(call));
         if (call is not null && !IsImmediateGet(request, call))
             await call.ReserveAsync(AnswerSize.Of(request, machine, settings.Limits));
         var command = new KvCommand(request, default, _one, _one) { Consistency = ReadConsistency.Stale };
@@ -85,14 +85,12 @@ internal sealed class LocalReads(
     /// All callers of a turn share one, and each can give up alone.
     /// </summary>
     /// <exception cref="EtcdException">There was no leader in time.</exception>
-    public Task PassBarrierAsync(CancellationToken cancellationToken)
-    {
-        if (_nextCallers is null)
-            RunBarrier(_nextCallers = []);
-        var caller = new Caller(cancellationToken);
-        _nextCallers.Add(caller);
-        return caller.Task;
-    }
+    public Task PassBarrierAsync(CancellationToken cancellationToken) => JoinBarrier(mayMove: false, cancellationToken);
+
+    /// <summary>Passes a read barrier. A member that is not current sends the call elsewhere, if it may.</summary>
+    /// <exception cref="EtcdException">There was no leader in time, or the client should go elsewhere.</exception>
+    public Task PassBarrierAsync(Call call) =>
+        call.MayMove && !member.Mover.Serves ? HoldAndJoinAsync(call) : JoinBarrier(call.MayMove, call.Cancellation);
 
     /// <summary>Ends the reads that wait.</summary>
     public void Dispose()
@@ -109,11 +107,33 @@ internal sealed class LocalReads(
         : member.HasLeader ? Failures.TimedOut()
         : EtcdException.NoLeader();
 
+    private async Task HoldAndJoinAsync(Call call)
+    {
+        await member.Mover.RequireAsync(MemberNeed.Current, call);
+        await JoinBarrier(mayMove: true, call.Cancellation);
+    }
+
+    private Task JoinBarrier(bool mayMove, CancellationToken cancellationToken)
+    {
+        if (_nextCallers is null)
+            RunBarrier(_nextCallers = []);
+        var caller = new Caller(cancellationToken) { MayMove = mayMove };
+        _nextCallers.Add(caller);
+        return caller.Task;
+    }
+
+    private static void MoveCallers(object? callers)
+    {
+        foreach (var caller in ((List<Caller>)callers!).FindAll(caller => caller.MayMove))
+            caller.End(EtcdException.Elsewhere());
+    }
+
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
     private async void RunBarrier(List<Caller> callers)
     {
         await Task.Yield();
         _nextCallers = null;
+        using var onBehind = member.Mover.FellBehind.UnsafeRegister(MoveCallers, callers);
         var reply = await RetryAsync(command: null, call: null, CancellationToken.None);
         foreach (var caller in callers)
             caller.End(reply is null ? Unanswered() : null);
@@ -172,6 +192,8 @@ internal sealed class LocalReads(
 
         public Caller(CancellationToken cancellationToken) => _onCancel = cancellationToken.UnsafeRegister(
             static (caller, token) => ((Caller)caller!).TrySetCanceled(token), this);
+
+        public bool MayMove { get; init; }
 
         public void End(EtcdException? failure)
         {

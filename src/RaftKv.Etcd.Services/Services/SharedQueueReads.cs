@@ -32,10 +32,7 @@ internal sealed class SharedQueueReads(Store store)
     {
         // The reads serve later callers, too.
         Tracing.LeaveTrace();
-        var queue = new LockQueueKeys(name, request => store.Clerk.ExecuteAsync(request with { IsOfEtcd = true }))
-        {
-            CountsEveryKey = true,
-        };
+        var queue = new LockQueueKeys(name, request => store.ReadForWaiterAsync(request)) { CountsEveryKey = true };
         var next = _next[name];
         while (next.FindAll(caller => !caller.Task.IsCompleted) is { Count: > 0 } callers)
         {
@@ -63,7 +60,7 @@ internal sealed class SharedQueueReads(Store store)
         foreach (var caller in callers)
         {
             // The Clerk has tried for its whole time-out, with pauses.
-            if (failure is ClerkUnavailableException && !caller.Call.RequiresLeader)
+            if (failure is ClerkUnavailableException && store.KeepsWaiting(caller.Call))
                 next.Add(caller);
             else
                 endings.Add(() => caller.TrySetException(failure));

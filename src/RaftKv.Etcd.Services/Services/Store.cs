@@ -94,6 +94,9 @@ internal sealed class Store
     /// <summary>The reads, and the read barrier.</summary>
     public LocalReads Reads { get; }
 
+    /// <inheritdoc cref="MemberState.Mover"/>
+    public ClientMover Mover => _member.Mover;
+
     /// <summary>The Clerk inside the node.</summary>
     public Clerk Clerk { get; }
 
@@ -275,10 +278,33 @@ internal sealed class Store
             return Reads.ReadAsync(OfEtcd(request), consistency, call, call.Cancellation);
         }
 
-        return request.MayFind ? ReserveAndWriteAsync(request, call) : ExecuteAsync(request, call.Cancellation);
+        return call.MayMove && !Mover.Admits(MemberNeed.Leader)
+            ? HoldAndWriteAsync(request, call)
+            : WriteAsync(request, call);
     }
 
+    /// <summary>Reads for a call that must stay here. While this member is behind, the leader answers.</summary>
+    public ValueTask<KvResult> ReadForWaiterAsync(KvRequest request, CancellationToken cancellationToken = default) =>
+        Mover.Serves
+            ? Clerk.ExecuteAsync(OfEtcd(request), cancellationToken)
+            : Clerk.ReadAsync(OfEtcd(request), ReadOptions.Default, cancellationToken);
+
+    /// <summary>Whether such a call goes on after a read has timed out.</summary>
+    public bool KeepsWaiting(Call call) => !call.RequiresLeader || (!Mover.Serves && _member.HasLeader);
+
     private static KvRequest OfEtcd(KvRequest request) => request.IsOfEtcd ? request : request with { IsOfEtcd = true };
+
+    private async ValueTask<KvResult> HoldAndWriteAsync(KvRequest request, Call call)
+    {
+        await Mover.RequireAsync(MemberNeed.Leader, call);
+        return await WriteAsync(request, call);
+    }
+
+    private ValueTask<KvResult> WriteAsync(KvRequest request, Call call)
+    {
+        call.MayMove = false;
+        return request.MayFind ? ReserveAndWriteAsync(request, call) : ExecuteAsync(request, call.Cancellation);
+    }
 
     private async ValueTask<KvResult> ReserveAndWriteAsync(KvRequest request, Call call)
     {

@@ -118,10 +118,20 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
 
     private static KvKey KeyOf(ByteString name, long lease) => LockQueueKeys.KeyOf(NameOf(name), lease);
 
-    /// <summary>Waits on this member's state, which has reached the revision. So an idle wait costs nothing.</summary>
+    /// <summary>
+    /// Waits on this member's state, so an idle wait costs nothing. While that state is outdated, the call polls the
+    /// leader, because ending it would delete its key.
+    /// </summary>
     private async Task WaitForChangeAsync(KvKey[] keys, long revision, Call call)
     {
+        if (!store.Mover.Serves || store.Replica.State.IsRestoring)
+        {
+            await Task.Delay(store.Replica.Raft.Options.ElectionTimeout, store.Platform.Time, call.Cancellation);
+            return;
+        }
+
         var changed = new Signal();
+        using var onBehind = store.Mover.FellBehind.Register(changed.Set);
         var waits = await store.ReadStateAsync(Subscribe, call, store.Turns.Watches);
         try
         {
@@ -183,9 +193,9 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
             {
                 try
                 {
-                    return await store.Clerk.ExecuteAsync(request with { IsOfEtcd = true }, call.Cancellation);
+                    return await store.ReadForWaiterAsync(request, call.Cancellation);
                 }
-                catch (ClerkUnavailableException) when (isPatient && !call.RequiresLeader)
+                catch (ClerkUnavailableException) when (isPatient && store.KeepsWaiting(call))
                 {
                     // The Clerk has tried for its whole time-out, with pauses.
                 }

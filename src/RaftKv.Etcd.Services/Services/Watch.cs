@@ -26,6 +26,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     /// <summary>The first revision that the client wants.</summary>
     public long Start { get; } = reader.Next;
 
+    /// <summary>The revision of the last event, or the one before <see cref="Start"/>.</summary>
+    public long LastEvent { get; private set; } = reader.Next - 1;
+
     /// <summary>See <see cref="MemoryOf"/>.</summary>
     public long MemoryBytes { get; } = MemoryOf(request);
 
@@ -80,6 +83,7 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
             }
 
             _unsent[^1].Events.Add(converted);
+            LastEvent = converted.Kv.ModRevision;
             _bytes += more;
             var content = (long)change.Key.Length + converted.Kv.Value.Length + (converted.PrevKv?.Value.Length ?? 0);
             UnsentBytes += KvEvent.ObjectsBytes + content;

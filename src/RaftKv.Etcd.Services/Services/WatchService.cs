@@ -19,6 +19,7 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
             await using var watches = new WatchSet(
                 store, counts, create => Denial(call, create), range => access.MayStillRead(range, call));
             using var onChangedUsers = access.OnChange(watches.CheckPermissionsSoon);
+            using var onLeaving = store.Mover.Leaving.Register(watches.ReportLastProgress);
             counts.Streams++;
             try
             {
@@ -28,7 +29,7 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
             {
                 counts.Streams--;
             }
-        }) with { SendsEvents = true },
+        }) with { SendsEvents = true, Needs = MemberNeed.Current },
     ];
 
     /// <summary>Reads the requests. Their end does not end the watches.</summary>

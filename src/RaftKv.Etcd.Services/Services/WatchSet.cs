@@ -39,6 +39,7 @@ internal sealed class WatchSet(
     private long _nextId;
     private bool _isProgressAsked;
     private bool _isProgressDue;
+    private bool _isLeaving;
 
     // Progress waits for the writes that this member had answered when it was asked for.
     private long _leastProgress;
@@ -71,6 +72,17 @@ internal sealed class WatchSet(
     public void CheckPermissionsSoon()
     {
         _haveUsersChanged = true;
+        Signal();
+    }
+
+    /// <summary>
+    /// Tells each quiet watch the present revision, because its stream is about to end. Otherwise it would resume at
+    /// its last event, which the next member may have compacted.
+    /// </summary>
+    public void ReportLastProgress()
+    {
+        _isLeaving = true;
+        _dueForProgress = new(_watches.Values);
         Signal();
     }
 
@@ -297,6 +309,8 @@ internal sealed class WatchSet(
     {
         if (Revision < _leastProgress)
         {
+            if (_isLeaving)
+                ReportDueProgress();
             if (_progressWait is not { IsWaiting: true })
                 _progressWait = store.Watches.Subscribe(new KvScan(), Revision + 1, _ => Signal());
             return;
@@ -321,7 +335,9 @@ internal sealed class WatchSet(
         while (_dueForProgress.TryDequeue(out var watch))
         {
             Turns.Add(1);
-            if (watch is { WantsProgress: true, IsSilent: true, IsCurrent: true } && !IsAhead(watch))
+            // Older Go clients resume at the revision of a report, and would get its event twice.
+            var isWanted = _isLeaving ? watch.LastEvent < Revision : watch is { WantsProgress: true, IsSilent: true };
+            if (isWanted && watch.IsCurrent && !IsAhead(watch))
                 Send(watch.Id, new WatchResponse());
             watch.IsSilent = true;
             if (Turns.IsSliceOver)
@@ -330,6 +346,8 @@ internal sealed class WatchSet(
 
         if (_dueForProgress.Count > 0)
             Signal();
+        else
+            _isLeaving = false;
     }
 
     /// <summary>

@@ -15,7 +15,8 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     public IEnumerable<Method> Methods =>
     [
         Method.SelfChecking(
-            "/etcdserverpb.Auth/Authenticate", "auth/authenticate", AuthenticateRequest.Parser, LogInAsync),
+            "/etcdserverpb.Auth/Authenticate", "auth/authenticate", AuthenticateRequest.Parser, LogInAsync)
+            with { Needs = MemberNeed.FirstRead },
         Method.SelfChecking("/etcdserverpb.Auth/AuthStatus", "auth/status", AuthStatusRequest.Parser, StatusAsync),
         Change("AuthEnable", "enable", AuthEnableRequest.Parser, Enable,
             header => new AuthEnableResponse { Header = header }, isDone: (users, _) => users.Enabled),

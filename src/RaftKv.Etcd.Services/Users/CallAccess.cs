@@ -80,7 +80,7 @@ internal sealed class CallAccess(Store store, UserRules rules)
     {
         if (call.Access is not { IsAdministrator: false } access || !leases.Any())
             return;
-        await store.Reads.PassBarrierAsync(call.Cancellation);
+        await store.Reads.PassBarrierAsync(call);
         var share = store.Turns.Reads;
         foreach (var id in leases)
         {

@@ -108,7 +108,10 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
         var conflict = Role.Cluster.Conflict;
         if (!report.IsHealthy)
             return context.Failure(string.Join("; ", failures.Append(conflict).OfType<string>()));
-        return conflict is null ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(conflict);
+        // A readiness probe lets a problem of all servers pass. The general check still tells of it.
+        var warnings = query.Length == 0 ? report.SharedProblems : [];
+        var warning = string.Join("; ", warnings.Append(conflict).OfType<string>());
+        return warning.Length == 0 ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(warning);
     }
 
     public void Dispose()

@@ -29,8 +29,6 @@ internal sealed class NodeHost : IDisposable
         "To create a new cluster, use `init`, but never for a cluster that has run. To join a cluster, use "
         + "`serve --join`.";
 
-    private static readonly TimeSpan _readRetryInterval = TimeSpan.FromMilliseconds(50);
-
     private readonly NodeOptions _options;
     private readonly EtcdSettings? _settings;
     private readonly HostedNode _node;
@@ -236,7 +234,7 @@ internal sealed class NodeHost : IDisposable
             if (ServiceManager.SayReady() is { } problem)
                 NodeLog.Remark(log, problem);
             if (_settings is not null)
-                await SayWhenReadyAsync(server, log);
+                SayWhenReady(server.Replica.Condition, log);
         }
         catch (Exception fault)
         {
@@ -245,17 +243,17 @@ internal sealed class NodeHost : IDisposable
     }
 
     /// <summary>A restarted member opens its ports at once. It can serve when it has caught up with a leader.</summary>
-    private async Task SayWhenReadyAsync(KvServer server, ILogger log)
+    private void SayWhenReady(ReplicaCondition condition, ILogger log)
     {
-        while (await server.Replica.ReadAsync() is not { Status: ReadStatus.Ready })
-        {
-            if (server.Replica.IsStopped)
-                return;
-            await Task.Delay(_readRetryInterval, _machine.Platform.Time);
-        }
+        condition.CaughtUp += Say;
+        if (condition.HasServed)
+            Say();
 
-        if (!_isStopping)
-            NodeLog.Ready(log);
+        void Say()
+        {
+            if (!_isStopping)
+                NodeLog.Ready(log);
+        }
     }
 
     /// <summary>A member may start at its new address before it has learnt of <c>member update</c>.</summary>

@@ -39,6 +39,7 @@ internal sealed class Sweep(
     private ulong _ended;
     private TimeSpan _cpuElsewhere;
     private double? _longestWait;
+    private long _timedCalls;
     private bool _hasStuckSeed;
     private ExceptionDispatchInfo? _problem;
 
@@ -77,6 +78,7 @@ internal sealed class Sweep(
         UnknownOperations = UnknownOperations,
         Elections = Elections,
         LongestWait = _longestWait,
+        TimedCalls = _timedCalls,
         Events = Events,
         SimSeconds = SimulatedTime.TotalSeconds,
         CpuSeconds = Math.Round((Environment.CpuUsage.TotalTime - _cpuBefore + _cpuElsewhere).TotalSeconds, 3),
@@ -209,6 +211,7 @@ internal sealed class Sweep(
         Operations += result.Operations;
         UnknownOperations += result.UnknownOperations;
         Elections += result.Elections;
+        _timedCalls += result.TimedCalls;
         if (result.LongestWait is { } wait)
             _longestWait = Math.Max(_longestWait ?? 0, Math.Round(wait, 1));
         SimulatedTime += result.SimulatedTime;

@@ -76,7 +76,11 @@ internal static class SweepFigures
     }
 
     private static IEnumerable<string> LongestWait(SweepResult sweep) => sweep.LongestWait is { } wait
-        ? [string.Create(CultureInfo.InvariantCulture, $"at most {wait:F1} election timeouts at a healthy majority")]
+        ?
+        [
+            string.Create(CultureInfo.InvariantCulture, $"at most {wait:F1} election timeouts at a healthy majority"),
+            $"in {Count(sweep.TimedCalls, "call")} with a deadline under faults",
+        ]
         : [];
 
     private static List<string> RareSituations(SweepResult sweep, SituationDetail detail)

@@ -51,6 +51,10 @@ internal sealed record SweepResult
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public double? LongestWait { get; init; }
 
+    /// <inheritdoc cref="SeedResult.TimedCalls"/>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long TimedCalls { get; init; }
+
     /// <summary>The same whenever the same code runs the same seeds, in any order and on any machine.</summary>
     public required string Hash { get; init; }
 
@@ -133,6 +137,7 @@ internal sealed record SweepResult
             UnknownOperations = shards.Sum(shard => shard.UnknownOperations),
             Elections = shards.Sum(shard => shard.Elections),
             LongestWait = shards.Max(shard => shard.LongestWait),
+            TimedCalls = shards.Sum(shard => shard.TimedCalls),
             Events = shards.Sum(shard => shard.Events),
             // Ticks have 7 digits. With fewer, the shards would not add up.
             SimSeconds = Math.Round(shards.Sum(shard => shard.SimSeconds), 7),

@@ -62,6 +62,9 @@ internal sealed record SeedResult
     /// <summary>The longest wait at a healthy majority, in election timeouts; null: nobody has timed it.</summary>
     public double? LongestWait { get; init; }
 
+    /// <summary>The calls, events and locks that had a deadline while a minority was faulty.</summary>
+    public long TimedCalls { get; init; }
+
     public TimeSpan SimulatedTime { get; init; }
 
     /// <summary>How often each <see cref="CountedFault"/> has struck.</summary>

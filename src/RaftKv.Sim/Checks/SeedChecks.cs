@@ -178,6 +178,14 @@ internal static class SeedChecks
         Needs = SteadyClient,
     };
 
+    public static SeedCheck SickMinority { get; } = new(
+        "clients beside a sick minority", "SickMinorityPhase.cs",
+        "In a new cluster, Clerks and etcd's Go client get their calls, events, locks and renewals within ten election "
+        + "timeouts. No removal counts on a voter that stores nothing")
+    {
+        DrawnBy = new("three in ten: the focus `sick`", seed => seed.SickMinority is not null),
+    };
+
     public static SeedCheck Protocol { get; } = new(
         "the protocol", "PortTap.cs",
         "A node answers each request once, welcomes no stranger, and sends an older release only what that can read")

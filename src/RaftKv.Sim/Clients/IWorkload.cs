@@ -1,6 +1,5 @@
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Clients;
@@ -33,8 +32,7 @@ internal interface IWorkload
 
     /// <summary>Starts a further client, which makes this workload's simplest writes and reads for a check.</summary>
     /// <param name="check">Decides when it calls, and times the calls.</param>
-    /// <param name="healthyVoters">Lists the members for a client that does not find a server by itself.</param>
-    void StartSteadyClient(AvailabilityCheck check, Func<List<Machine>> healthyVoters);
+    void StartSteadyClient(AvailabilityCheck check);
 
     /// <summary>Lets the clients finish what they do, and begin nothing new.</summary>
     void Stop();

@@ -22,25 +22,9 @@ internal sealed class MinorityFaults(
     private const int LongFault = 18;
 
     private const int Rounds = 2;
-    private const int NarrowBytesPerTimeout = 2000;
 
     private readonly List<Machine> _narrow = [];
     private bool _hasHit;
-
-    private enum Fault
-    {
-        Crash,
-        PowerLoss,
-        Pause,
-        DiskHangs,
-        AppliesNothing,
-        CutOff,
-        Deaf,
-        Mute,
-        SomeLinksDown,
-        LongLinks,
-        NarrowLinks,
-    }
 
     /// <summary>The voters that faults hit. A reduction may have left fewer servers than the seed has drawn.</summary>
     public IEnumerable<Machine> Victims =>
@@ -93,19 +77,19 @@ internal sealed class MinorityFaults(
     private void Hit(Machine victim, bool isLast)
     {
         // Raft cannot see these two faults, so they need rules of their own, and get more seeds.
-        List<Fault> faults = [.. Enum.GetValues<Fault>(), Fault.DiskHangs, Fault.AppliesNothing, Fault.AppliesNothing];
+        List<Sickness> faults =
+            [.. Enum.GetValues<Sickness>(), Sickness.DiskHangs, Sickness.AppliesNothing, Sickness.AppliesNothing];
         // The backlog of a narrow link would outlast its round.
         if (!isLast)
-            faults.Remove(Fault.NarrowLinks);
+            faults.Remove(Sickness.NarrowLinks);
         var fault = faults[Choose.Choose("fault", faults.Count)];
         var length = Timeout * (Choose.Choose("length", 8) == 0 ? 1 : LongFault);
-        World.Scheduler.Record(
-            null, TraceKind.Fault, victim.Host.Index, (int)fault,
-            $"{victim.Host} has the fault {fault} for {Seconds.Duration(length)}");
         if (KnownCluster.ServersOf(victim).Any(Leads))
             cluster.Situations.Reach(Situation.LeaderOfHealthyMajorityFails);
         _hasHit = true;
-        Inject(fault, victim, length);
+        if (fault == Sickness.NarrowLinks)
+            _narrow.Add(victim);
+        Later(length, new SickMembers(World, cluster.Hosts, Timeout).Begin(victim, fault, length, Choose));
         if (Swarm.Often(Choose, "leads again"))
             GiveLeadershipAgain(victim, steady.Served);
     }
@@ -118,75 +102,4 @@ internal sealed class MinorityFaults(
         else
             GiveLeadershipAgain(victim, servedBefore);
     });
-
-    private void Inject(Fault fault, Machine victim, TimeSpan length)
-    {
-        var host = victim.Host;
-        switch (fault)
-        {
-            case Fault.Crash or Fault.PowerLoss:
-                host.Crash(isPowerLoss: fault == Fault.PowerLoss);
-                Later(length, host.StartIfDown);
-                break;
-            case Fault.Pause:
-                host.Pause();
-                Later(length, host.Resume);
-                break;
-            case Fault.DiskHangs:
-                host.DiskFaults.HangsUntilTicks = (World.Now + length).Ticks;
-                break;
-            case Fault.AppliesNothing:
-                HoldEntries(victim, length);
-                break;
-            case Fault.LongLinks:
-                var latency = Choose.Between("latency", Timeout / 10, Timeout);
-                SetConditions(host, World.Network.Options.Conditions with { LatencyLeast = latency });
-                Later(length, () => SetConditions(host, World.Network.Options.Conditions));
-                break;
-            case Fault.NarrowLinks:
-                var rate = (int)(NarrowBytesPerTimeout / Timeout.TotalSeconds);
-                SetConditions(host, World.Network.Options.Conditions with { BytesPerSecond = rate });
-                _narrow.Add(victim);
-                Later(length, () => SetConditions(host, World.Network.Options.Conditions));
-                break;
-            default:
-                foreach (var link in LinksOf(host).Where(link => IsLost(fault, isIncoming: link.To == host.Index)))
-                    link.IsUp = false;
-                Later(length, () => cluster.Reconnect(host));
-                break;
-        }
-    }
-
-    private void HoldEntries(Machine victim, TimeSpan length)
-    {
-        var end = World.Now + length;
-        foreach (var replica in KnownCluster.ServersOf(victim).Select(server => server.Replica))
-        {
-            replica.HoldEntries(() => World.Now >= end);
-            EvenLater(length, ((IReplicaLoop)replica).ScheduleTurn);
-        }
-    }
-
-    private bool IsLost(Fault fault, bool isIncoming) => fault switch
-    {
-        Fault.Deaf => isIncoming,
-        Fault.Mute => !isIncoming,
-        Fault.SomeLinksDown => Swarm.Often(Choose, "lost link"),
-        _ => true,
-    };
-
-    private void SetConditions(SimNode host, LinkConditions conditions)
-    {
-        foreach (var link in LinksOf(host))
-            link.Conditions = conditions;
-    }
-
-    private IEnumerable<Link> LinksOf(SimNode host)
-    {
-        foreach (var other in cluster.Hosts.Where(each => each != host))
-        {
-            yield return World.Network.Link(host.Index, other.Index);
-            yield return World.Network.Link(other.Index, host.Index);
-        }
-    }
 }

@@ -31,7 +31,7 @@ internal sealed class RoutineWork(
     private Machine? _away;
 
     /// <summary>The voters that no fault hits, without the one that the operator takes away.</summary>
-    public List<Machine> HealthyVoters =>
+    private List<Machine> HealthyVoters =>
     [
         .. cluster.Machines.Except(faults.Victims)
             .Where(machine => machine != _away && (Members?.IsVoter(machine.Member.Id) ?? true)),

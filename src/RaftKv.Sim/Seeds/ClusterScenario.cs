@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "embedded", "disks", "crossed", "shards", "grown",
+        "embedded", "disks", "crossed", "shards", "grown", "sick",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -59,6 +59,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         "crossed" => ((SeedConfiguration)settings).IsCrossed,
         "shards" => ((SeedConfiguration)settings).Shards > 0,
         "grown" => ((SeedConfiguration)settings).Operator is { Grows: true },
+        "sick" => ((SeedConfiguration)settings).SickMinority is not null,
         _ => base.HasFocus(settings, focus),
     };
 
@@ -135,5 +136,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         {
             Moments.Listener = null;
         }
+
+        SeedChecks.SickMinority.Run(run, settings, () => new SickMinorityPhase(run, settings.SickMinority!).Run());
     }
 }

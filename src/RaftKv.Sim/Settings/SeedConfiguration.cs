@@ -125,6 +125,10 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public AvailabilitySettings? Availability { get; init; }
 
+    /// <summary>The last phase, which times every kind of client beside a sick minority; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public SickMinoritySettings? SickMinority { get; init; }
+
     /// <summary>How machines come back without their directories; null: they do not.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DirectorySettings? Directories { get; init; }

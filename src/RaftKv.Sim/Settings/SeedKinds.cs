@@ -16,6 +16,9 @@ internal static class SeedKinds
     /// <summary>One in this many seeds is offered the faults of all other kinds.</summary>
     private const int SeedsPerCrossing = 10;
 
+    /// <summary>The kinds with a plan of their own have no last phase, so this leaves over a quarter of all.</summary>
+    private const int TenthsWithSickMinority = 3;
+
     /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
     private static readonly (int Weight, SeedKind Kind)[] _plain =
     [
@@ -44,7 +47,11 @@ internal static class SeedKinds
             SeedKind.Bottleneck => (ChoicesOf(kind, choose) with { Kind = kind }).Draw(choose),
             _ => DrawShortages(DrawRestarts(DrawWithClients(kind, choose), choose), choose),
         };
-        return choose.Choose("crossed", SeedsPerCrossing) == 0 ? Crossings.AddFaults(seed, choose) : seed;
+        if (choose.Choose("crossed", SeedsPerCrossing) == 0)
+            seed = Crossings.AddFaults(seed, choose);
+        var hasLastPhase = kind is not (SeedKind.FixedDisks or SeedKind.Bottleneck)
+            && choose.Choose("sick minority", 10) < TenthsWithSickMinority;
+        return hasLastPhase ? seed with { SickMinority = SickMinoritySettings.Draw(choose) } : seed;
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>

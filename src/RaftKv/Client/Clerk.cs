@@ -76,7 +76,8 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     public long Retries => _store.Attempts.Retries + _shards.Retries;
 
     /// <summary>How long a server may keep a request of a watch without an answer.</summary>
-    internal static TimeSpan WatchTurn => TimeSpan.FromSeconds(10);
+    /// <remarks>A watch notices a server whose process hangs only after this time, and that of an attempt.</remarks>
+    internal static TimeSpan WatchTurn => TimeSpan.FromSeconds(5);
 
     /// <summary>The group of the store.</summary>
     internal GroupId Group => _options.Group;

@@ -64,8 +64,10 @@ internal sealed class RetryLoop : IDisposable
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
         KvCommand command, OperationBudget budget, Func<bool>? isNeeded = null) =>
         SettleAsync(
-            (channel, timeout) => channel.CallAsync(WithWaitLeft(command, budget), timeout, budget.Stop), budget,
-            isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero, isNeeded);
+            command.Operation == KvOperation.Watch
+                ? AttemptsOfWatch(command, budget)
+                : (channel, timeout) => channel.CallAsync(WithWaitLeft(command, budget), timeout, budget.Stop),
+            budget, isProbed: budget.Servers is null && budget.Wait == TimeSpan.Zero, isNeeded);
 
     /// <summary>Settles a write of a session.</summary>
     public Task<(KvReply? Reply, bool InDoubt)> SettleAsync(
@@ -159,6 +161,17 @@ internal sealed class RetryLoop : IDisposable
         var toOpenAndAnswer = 2 * channel.TimeToOpen;
         return TimeSpan.FromTicks(Math.Clamp(toOpenAndAnswer.Ticks, (whole / 4).Ticks, whole.Ticks));
     }
+
+    /// <summary>A server that refers a watch says up to which revision it has no changes. Retries skip those.</summary>
+    private static Func<IKvChannel, CallTimeout, Task<RpcResult>> AttemptsOfWatch(
+        KvCommand watch, OperationBudget budget) => async (channel, timeout) =>
+    {
+        var result = await channel.CallAsync(WithWaitLeft(watch, budget), timeout, budget.Stop);
+        if (result.Reply is { Status: KvStatus.NotLeader, Result.Revision: > 0 and var quiet }
+            && quiet >= watch.Request.Revision)
+            watch = watch with { Request = watch.Request with { Revision = quiet + 1 } };
+        return result;
+    };
 
     /// <summary>A retry of a watch that waited for its whole time again would outlast the operation.</summary>
     private static KvCommand WithWaitLeft(KvCommand command, OperationBudget budget) => budget.Wait <= TimeSpan.Zero

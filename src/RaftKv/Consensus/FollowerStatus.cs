@@ -22,6 +22,13 @@ public sealed record FollowerStatus(NodeId Id)
     /// <summary>Whether the follower is still behind after several snapshots in a row.</summary>
     internal bool RepeatsSnapshots { get; init; }
 
+    /// <summary>The follower's condition, as far as its leader can tell. A leader before 0.12.0 does not say.</summary>
+    internal MemberCondition Condition { get; init; }
+
     /// <summary>Why the follower refuses the leader; <see langword="null"/> if it does not.</summary>
     public string? Refusal { get; init; }
+
+    /// <summary>Whether the follower helps to commit. It does not if it has been silent for so long.</summary>
+    internal bool Works(TimeSpan longestSilence) =>
+        !HasLostData && Condition != MemberCondition.Stuck && Silence < longestSilence;
 }

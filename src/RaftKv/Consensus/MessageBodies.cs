@@ -97,8 +97,8 @@ public readonly record struct AppendReply(
     internal TimeSpan Promise { get; init; }
 
     /// <summary>
-    /// How much of its snapshot, or else of the committed entries, a learner has yet to apply. It is 0 for a voter, and
-    /// for a release before 0.11.0.
+    /// How much of its snapshot, or else of the committed entries, a member that is behind has yet to apply. It is 0
+    /// for a voter of 0.11.0, and for any member of an older release.
     /// </summary>
     internal int UnappliedKilobytes { get; init; }
 

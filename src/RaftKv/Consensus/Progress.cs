@@ -27,6 +27,7 @@ public sealed class Progress
     // before a later request that was accepted.
     private long _firstRelevantNumber;
     private long _firstNumberAfterLoss;
+    private (LogIndex Match, long SnapshotOffset) _lastPosition;
     private readonly CatchUp _catchUp = new();
 
     internal Progress(NodeId id, RaftOptions options)
@@ -88,6 +89,9 @@ public sealed class Progress
     /// <summary>The <see cref="AppendReply.UnappliedKilobytes"/> of the follower's last acknowledgement.</summary>
     internal int UnappliedKilobytes { get; set; }
 
+    /// <summary>When the follower was last seen to store something, or had nothing to store, in ticks.</summary>
+    internal long StoredAt { get; set; }
+
     internal FollowerContact Contact { get; }
 
     internal Inflights Inflights { get; }
@@ -126,6 +130,7 @@ public sealed class Progress
         Match = LogIndex.Zero;
         AssumedMatch = WantsSnapshotAt = null;
         UnappliedKilobytes = 0;
+        StoredAt = now;
         Contact.Restart(now);
         Round = 0;
         Snapshots.Restart();
@@ -153,6 +158,14 @@ public sealed class Progress
     {
         Round = Math.Max(Round, round);
         Contact.Heard(now);
+    }
+
+    /// <summary>Whether the follower has stored entries or a chunk of a snapshot since the last call.</summary>
+    internal bool TakeAdvance()
+    {
+        var before = _lastPosition;
+        _lastPosition = (Match, SnapshotProgress.Offset);
+        return _lastPosition != before;
     }
 
     internal void ProbeSent(long number) => ProbeNumber = number;

@@ -47,6 +47,7 @@ public sealed partial class Raft
         {
             follower.Contact.Heard(_now);
             follower.Contact.DataAdvanced(_now);
+            follower.StoredAt = _now;
             ExtendTransfer(follower);
         }
         else if (MayWaitBehindOtherGroups(follower.Contact.LastMessageAt))

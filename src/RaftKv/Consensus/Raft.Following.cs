@@ -84,7 +84,7 @@ public sealed partial class Raft
 
     private void Reply(in Message request, long number, in AppendReply reply, long after)
     {
-        var body = reply with { Promise = PromiseToLeader, UnappliedKilobytes = UnappliedKilobytesOfLearner() };
+        var body = reply with { Promise = PromiseToLeader, UnappliedKilobytes = UnappliedKilobytes() };
         Send(new Message(Id, request.From, Term, number, body), after);
     }
 }

@@ -1,7 +1,7 @@
 namespace RaftKv.Consensus;
 
 // A learner gets its vote only when it can work. Storing entries is not enough: while it restores a snapshot, its log
-// fills, and then it stores no more. So its acknowledgements say how much it has yet to apply.
+// fills, and then it stores no more. So the replies of a member that is behind say how much it has yet to apply.
 public sealed partial class Raft
 {
     private const int Kilobyte = 1000;
@@ -10,7 +10,7 @@ public sealed partial class Raft
 
     /// <summary>
     /// The bytes of the snapshot, or else of the committed entries, that the state machine has yet to apply. The driver
-    /// measures that before each batch.
+    /// sets them before each batch. They are 0 for a server that is current, however busy it is, and for no other.
     /// </summary>
     internal long UnappliedBytes { get; set; }
 
@@ -36,16 +36,14 @@ public sealed partial class Raft
         _electionTimer.WaitForRival(_now, DiskStretch);
     }
 
-    private int UnappliedKilobytesOfLearner()
+    private int UnappliedKilobytes()
     {
         // The driver has not seen a snapshot that this batch has installed.
         var bytes = _effects.Restore is null ? UnappliedBytes : Math.Max(1, UnappliedBytes);
-        if (bytes == 0 || Configuration.IsVoter(Id))
-            return 0;
         return (int)Math.Min(int.MaxValue, (bytes + Kilobyte - 1) / Kilobyte);
     }
 
-    /// <summary>A round of the catch-up ends only when the follower has applied what it knew to be committed.</summary>
+    /// <summary>A round of the catch-up ends only while the follower is current.</summary>
     private void MeasureCatchUp(Progress follower, in AppendReply reply)
     {
         // A later acknowledgement has overtaken this one, or the leader has ignored it.

@@ -2,8 +2,8 @@ using System.Globalization;
 
 namespace RaftKv.Consensus;
 
-// Checks before a change of membership. If its voters do not respond, the change is never committed and no leader can
-// be elected after it.
+// Checks before a change of membership. If its voters do not respond, or store nothing, the change is never committed
+// and no leader can be elected after it.
 public sealed partial class Raft
 {
     // A voter with an open connection may only have paused, as in a garbage collection.
@@ -47,19 +47,23 @@ public sealed partial class Raft
         var silence = SilenceOf(follower);
         if (follower.Round == 0 || silence >= _options.ElectionTimeout)
             return $"has not answered for {Seconds(silence)}";
+        // Heartbeats skip the disk, so an answer does not show that the voter could commit anything.
+        if (HasStalled(follower, timeouts: 1))
+            return $"has stored nothing for {Seconds(StallOf(follower))}";
         // A crash closes the connection long before the silence is noticed.
         return disconnected.Contains(voter) ? "is not connected" : null;
     }
 
-    /// <summary>Whether a silent voter may respond soon. Then a change must wait, and is not refused.</summary>
+    /// <summary>Whether an absent voter may work again soon. Then a change must wait, and is not refused.</summary>
     private bool IsAwaited(NodeId voter, bool isConnected)
     {
         if (Follower(voter) is not { IsBlank: false, HasLostEntries: false } follower)
             return false;
         var silence = SilenceOf(follower);
+        var hasSlowFlush = HasStalled(follower, timeouts: 1) && ConditionOf(follower) != MemberCondition.Stuck;
         // Soon after an election, a voter may not have had time to respond.
         if (silence < _options.ElectionTimeout)
-            return follower.Round == 0;
+            return follower.Round == 0 || hasSlowFlush;
         return isConnected && silence < _options.ElectionTimeout * TimeoutsUntilVoterIsLost;
     }
 

@@ -31,7 +31,10 @@ public sealed partial class Raft
         Report(NoticeKind.LoopLate, value: late);
         _durability.RestartClock(now);
         foreach (var follower in _followers)
+        {
             follower.Contact.Heard(now);
+            follower.StoredAt += late;
+        }
     }
 
     /// <summary>Reports each follower whose condition has changed since the last round.</summary>
@@ -39,6 +42,7 @@ public sealed partial class Raft
     {
         foreach (var follower in _followers)
         {
+            MeasureStall(follower);
             if (IsFarBehind(follower))
                 follower.FarBehindAt = _now;
             var silence = _now - follower.AnsweredAt;

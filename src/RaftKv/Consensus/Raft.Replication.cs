@@ -170,7 +170,9 @@ public sealed partial class Raft
     private void SendAppend(Progress follower, long number, ReadOnlyMemory<LogEntry> entries)
     {
         var previous = follower.Next.Previous;
-        follower.SentCommit = CommitIndex;
+        // A repeated probe has no entries, so the follower cannot commit those that the first one has brought.
+        var isRepeatedProbe = follower.State == ReplicationState.Probe && entries.IsEmpty;
+        follower.SentCommit = isRepeatedProbe ? LogIndex.Min(CommitIndex, previous) : CommitIndex;
         SendAppend(follower.Id, number, previous, SendableTermAt(previous), entries);
     }
 

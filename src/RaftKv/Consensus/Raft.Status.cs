@@ -16,6 +16,7 @@ public sealed partial class Raft
         {
             Silence = SilenceOf(follower),
             HasLostData = HasLostData(follower),
+            Condition = ConditionOf(follower),
             RepeatsSnapshots =
                 follower.Snapshots.AreTooMany && follower.Match < Log.BaseIndex && IsCatchingUp(follower),
         };

@@ -74,7 +74,8 @@ public sealed partial class Raft
             StepDown(NoticeKind.NoVoter);
     }
 
-    /// <summary>The best successor: a voter that responds and has the longest log.</summary>
+    /// <summary>The best successor: a voter that responds, then one that is current, then the longest log.</summary>
+    /// <remarks>A voter that is behind wins at once, but answers nobody until it has applied its log.</remarks>
     private NodeId BestSuccessor()
     {
         Progress? best = null;
@@ -89,8 +90,14 @@ public sealed partial class Raft
         bool IsBetter(Progress one, Progress other)
         {
             var (answers, othersAnswer) = (one.Round >= _rounds.Confirmed, other.Round >= _rounds.Confirmed);
-            return answers == othersAnswer ? one.Match > other.Match : answers;
+            if (answers != othersAnswer)
+                return answers;
+            return IsReady(one) == IsReady(other) ? one.Match > other.Match : IsReady(one);
         }
+
+        // A leader whose disk hangs leaves only for a longer log, so the condition must not hide one.
+        bool IsReady(Progress follower) =>
+            ConditionOf(follower) == MemberCondition.Current && (!DiskHangs || follower.Match > DurableIndex);
     }
 
     /// <summary>

@@ -18,6 +18,12 @@ public sealed record ServerStatus(
     /// <summary>The age of the oldest write to the log that is not durable.</summary>
     public TimeSpan DiskDelay { get; init; }
 
+    /// <summary>The server's own condition. A server before 0.12.0 does not say.</summary>
+    internal MemberCondition Condition { get; init; }
+
+    /// <summary>Why the server is not current, for the operator.</summary>
+    internal IReadOnlyList<string> ConditionRemarks { get; init; } = [];
+
     /// <summary>The disk of the data directory; <see langword="null"/> if its free space is unknown.</summary>
     internal DiskSpace? Disk { get; init; }
 

@@ -47,8 +47,17 @@ internal sealed class ClusterStatus(int shard = 0)
     public IEnumerable<ServerStatus> Servers => Known.DistinctBy(server => server.Id).OrderBy(server => server.Id)
         .Select(server => server.Id == Leader?.Id ? server : server with { Followers = [] });
 
-    /// <summary>The servers that have answered, and have their data.</summary>
-    public IEnumerable<NodeId> Working => Known.Where(CanVote).Select(server => server.Id);
+    /// <summary>The servers that have answered, have their data, and are not stuck.</summary>
+    public IEnumerable<NodeId> Working => Known.Where(CanVote).Select(server => server.Id).Except(Stuck);
+
+    /// <summary>
+    /// The members that are stuck, by their own word or by their leader's. Without a leader, all would say so.
+    /// </summary>
+    public IEnumerable<NodeId> Stuck =>
+        from follower in Leader?.Followers ?? []
+        where follower.Condition == MemberCondition.Stuck
+            || Known.Any(server => server.Id == follower.Id && server.Condition == MemberCondition.Stuck)
+        select follower.Id;
 
     /// <summary>
     /// The members according to the server with the newest configuration; empty if no server has told.
@@ -137,6 +146,7 @@ internal sealed class ClusterStatus(int shard = 0)
         .. Known.Where(server => server.Faults.Count > 0).Select(server => server.Id)
             .Union(from follower in Leader?.Followers ?? [] where follower.HasLostData select follower.Id)
             .Union(from follower in Leader?.Followers ?? [] where follower.RepeatsSnapshots select follower.Id)
+            .Union(Stuck)
             .Select(NodeOf).Order().Select(id => id.Name),
         // Such a node cannot say it itself, because the handshake fails.
         .. _answers.Where(HasBadCertificate).Select(answer => answer.Address),

@@ -92,15 +92,21 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     }
 
     /// <summary>Sends a message of a group if the peer is reachable.</summary>
+    /// <param name="message">The message.</param>
+    /// <param name="group">Its group.</param>
+    /// <param name="stamp">The sender's incarnation.</param>
+    /// <param name="isOfVoter">Whether a commit may wait for the message. Then it leaves without its backlog.</param>
     /// <returns><see langword="false"/> if the message was dropped.</returns>
-    public bool Send(in Message message, GroupId group = default, IncarnationStamp stamp = default)
+    public bool Send(
+        in Message message, GroupId group = default, IncarnationStamp stamp = default, bool isOfVoter = false)
     {
         try
         {
             if (!_dialer.IsUsable)
                 return Count(isSent: false, 0);
             // Without its backlog, this reply could get a learner its vote. The next heartbeat asks again.
-            if (!_dialer.IsReady && message is { Kind: MessageKind.AppendReply, AppendReply.UnappliedKilobytes: > 0 })
+            if (!_dialer.IsReady && !isOfVoter
+                && message is { Kind: MessageKind.AppendReply, AppendReply.UnappliedKilobytes: > 0 })
             {
                 _dialer.DialNow();
                 return Count(isSent: false, 0);

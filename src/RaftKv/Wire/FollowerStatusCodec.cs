@@ -14,6 +14,7 @@ internal static class FollowerStatusCodec
         SnapshotBytes = follower.SnapshotBytes,
         RepeatsSnapshots = follower.RepeatsSnapshots,
         Refusal = follower.Refusal ?? "",
+        Condition = (int)follower.Condition,
     };
 
     public static FollowerStatus Read(Protocol.FollowerStatus message) => new(new NodeId(message.Id))
@@ -25,5 +26,10 @@ internal static class FollowerStatusCodec
         SnapshotBytes = message.SnapshotBytes,
         RepeatsSnapshots = message.RepeatsSnapshots,
         Refusal = message.Refusal.Length > 0 ? message.Refusal : null,
+        Condition = ReadCondition(message.Condition),
     };
+
+    /// <summary>Takes a condition that only a later release knows for the mildest one that is not current.</summary>
+    public static MemberCondition ReadCondition(int number) =>
+        Enum.IsDefined((MemberCondition)number) ? (MemberCondition)number : MemberCondition.Behind;
 }

@@ -337,6 +337,34 @@ public sealed class StatusReportTests
         Assert.Equal(isFault, _report.Problem() is not null);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_stuck_voter_is_a_fault_and_counts_as_down(bool saysSoItself)
+    {
+        var (own, seen) = saysSoItself
+            ? (MemberCondition.Stuck, MemberCondition.Current)
+            : (MemberCondition.Current, MemberCondition.Stuck);
+        Answer("a:1", Server(1, Role.Leader) with { Followers = [new(new(2)), new(new(3)) { Condition = seen }] });
+        Answer("b:1", Server(2, Role.Follower));
+        Answer("c:1", Server(3, Role.Follower) with { Condition = own });
+
+        Assert.Equal("The health check fails for node 3; the reasons are above.", _report.Problem());
+        Assert.Contains("The cluster stops if node 1 or node 2 fails.", _report.Remarks());
+    }
+
+    [Fact]
+    public void A_voter_that_is_behind_is_no_fault()
+    {
+        var behind = MemberCondition.Behind;
+        Answer("a:1", Server(1, Role.Leader) with { Followers = [new(new(2)), new(new(3)) { Condition = behind }] });
+        Answer("b:1", Server(2, Role.Follower));
+        Answer("c:1", Server(3, Role.Follower) with { Condition = behind, ConditionRemarks = ["it is behind"] });
+
+        Assert.Null(_report.Problem());
+        Assert.Equal(["node 3: it is behind"], _report.Remarks());
+    }
+
     private static ServerStatus Server(int id, Role role, int leader = 0, long applied = 0) => new(
         new NodeId(id), role, new Term(7), new NodeId(leader), new LogIndex(applied), new LogIndex(applied), _members,
         new LogIndex(5));

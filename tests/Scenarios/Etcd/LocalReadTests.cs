@@ -28,20 +28,22 @@ public sealed class LocalReadTests
 
     [Theory]
     [MemberData(nameof(Methods))]
-    public void A_read_without_a_majority_fails_at_its_time_out(string method) => Run(async rig =>
+    public void A_read_without_a_majority_moves_or_fails_at_its_time_out(string method) => Run(async rig =>
     {
         PauseOthers();
         var began = rig.Now;
 
         var call = await BeginAsync(method);
 
-        Assert.Equal("etcdserver: no leader", (await call.End)?.Message);
-        Assert.InRange((rig.Now - began).TotalSeconds, 4.99, 5.01);
+        // An operator has chosen this member, so only a client's read moves.
+        var (text, seconds) = method == "Range" ? (EtcdException.Elsewhere().Message, 1) : ("etcdserver: no leader", 5);
+        Assert.Equal(text, (await call.End)?.Message);
+        Assert.InRange((rig.Now - began).TotalSeconds, seconds - 0.1, seconds + 0.01);
     });
 
     [Theory]
     [InlineData(10)]
-    [InlineData(2_000)]
+    [InlineData(800)]
     public void A_read_ends_when_its_client_leaves(int afterMs) => Run(async rig =>
     {
         PauseOthers();

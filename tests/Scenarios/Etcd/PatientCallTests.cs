@@ -34,7 +34,8 @@ public sealed class PatientCallTests
             await cluster.StartAsync(2);
 
         Assert.Equal(getsMajority ? null : GrpcStatus.Unavailable, (await call.End)?.Status);
-        Assert.Equal(getsMajority, rig.Now - began < EtcdLimits.Default.RequestTimeout);
+        // Without a leader, the call waits only for the first election.
+        Assert.InRange((rig.Now - began).TotalMilliseconds, getsMajority ? 0 : 500, 750);
     });
 
     [Theory]

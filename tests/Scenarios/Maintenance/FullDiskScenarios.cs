@@ -158,6 +158,50 @@ public sealed class FullDiskScenarios
         lab.Await("the catch-up", () => full.Server!.Replica.Applied == leader.Server!.Replica.Applied);
     });
 
+    [Fact]
+    public void A_member_without_room_for_a_snapshot_stops_a_rolling_restart() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var tight = nodes.First(node => node != LeaderOf(nodes));
+
+        LeaveFree(tight, StoreBytes / 2);
+        lab.Sleep(8_000);
+
+        Assert.Equal(["voter"], FailuresOf(tight, "?voter=true"));
+        Assert.Empty(FailuresOf(tight, ""));
+        Assert.All(nodes.Except([tight]), node => Assert.Empty(FailuresOf(node, "?voter=true")));
+    });
+
+    [Fact]
+    public void Disks_that_are_short_everywhere_take_no_member_out_of_a_load_balancer() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+
+        Array.ForEach(nodes, node => LeaveFree(node, StoreBytes / 2));
+        lab.Sleep(8_000);
+        // Reads through the log make a snapshot due.
+        lab.Ask(nodes, async clerk =>
+        {
+            for (var read = 0; read < lab.SnapshotEveryEntries; read++)
+                await clerk.GetLeaseAsync(1);
+        });
+        lab.Sleep(8_000);
+
+        Assert.All(nodes, node => Assert.Contains("no room for its next snapshot", node.Server!.Node.Health.Faults[0]));
+        Assert.All(nodes, node => Assert.Empty(FailuresOf(node, "?voter=true")));
+    });
+
+    private static string[] FailuresOf(Machine node, string query)
+    {
+        HealthReport? report = null;
+        node.Post(async server =>
+        {
+            var probe = new HealthProbe(server.Node.Loop, server.Node.Time) { Health = server.Node.Health };
+            report = await probe.ReadyPageAsync(query);
+        });
+        return [.. report!.Results.Where(result => result.Problem is not null).Select(result => result.Check)];
+    }
+
     private static void SetReplica(Machine node, Func<ReplicaOptions, ReplicaOptions> change) => node.Configure =
         options => options with { Server = options.Server with { Replica = change(options.Server.Replica) } };
 

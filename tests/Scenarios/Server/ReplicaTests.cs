@@ -113,13 +113,14 @@ public sealed class ReplicaTests
             await lab.FollowAsync(_leader, _term, [1], [2]);
             await lab.FollowAsync(_leader, _term);
             var committed = lab.Raft.CommitIndex;
+            // The replica has begun to test its condition.
+            await AnswerAsync(committed);
             var reads = new List<(bool IsCommitted, Task<ReadOutcome> Outcome)>();
             foreach (var index in distances.Select(distance => committed.Previous + (distance % 4)))
             {
                 reads.Add((index <= committed, lab.Replica.ReadAsync()));
                 await rig.SleepAsync(Rig.Ms(5));
-                var asked = lab.Sent.Last(message => message.Kind == MessageKind.ReadIndex);
-                await lab.ReceiveAsync(new(_leader, asked.From, _term, asked.Number, new ReadIndexReply(index)));
+                await AnswerAsync(index);
             }
 
             await rig.SleepAsync(LabCluster.ElectionTimeout * 2);
@@ -128,5 +129,11 @@ public sealed class ReplicaTests
             hold.Dispose();
             foreach (var (isCommitted, outcome) in reads)
                 Assert.Equal(isCommitted ? ReadStatus.Ready : ReadStatus.NoLeader, (await outcome).Status);
+
+            async Task AnswerAsync(LogIndex index)
+            {
+                var asked = lab.Sent.Last(message => message.Kind == MessageKind.ReadIndex);
+                await lab.ReceiveAsync(new(_leader, asked.From, _term, asked.Number, new ReadIndexReply(index)));
+            }
         });
 }

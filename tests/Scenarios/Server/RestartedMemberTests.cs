@@ -116,6 +116,7 @@ public sealed class RestartedMemberTests
         using var hold = ApplyHold.On(learner);
 
         await lab.WriteAsync(1);
+        await lab.Rig.UntilAsync(() => !learner.Condition.IsCurrent, 5 * _timeout);
         await lab.Rig.SleepAsync(2 * _timeout);
 
         Assert.Equal(lab.Leader.Raft.LastIndex, learner.Raft.LastIndex);

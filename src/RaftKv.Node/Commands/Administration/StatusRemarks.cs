@@ -33,7 +33,9 @@ internal static class StatusRemarks
         foreach (var follower in server.Followers.Where(follower => follower.RepeatsSnapshots))
             yield return $"{follower.Id.Name}: needs snapshot after snapshot, and does not catch up; it is slower than "
                 + "the clients' writes, or the leader's disk has no room to keep them";
-        foreach (var text in server.Faults.Concat(server.Warnings))
+        foreach (var follower in server.Followers.Where(follower => follower.Condition == MemberCondition.Stuck))
+            yield return $"{follower.Id.Name}: answers the leader, but stores nothing, so it counts as down";
+        foreach (var text in server.ConditionRemarks.Concat(server.Faults).Concat(server.Warnings))
             yield return $"{name}: {text}";
         foreach (var follower in server.Followers.Where(follower => follower.HasLostData))
             yield return $"{follower.Id.Name}: {ReplicaNotices.LostData}";

@@ -48,7 +48,7 @@ internal sealed class Evidence
         _namedGrants = calls.Where(call => call.Request is LeaseGrantRequest { ID: not 0 })
             .Where(call => call.IsUnknown || call.Error is null)
             .ToLookup(call => ((LeaseGrantRequest)call.Request).ID);
-        foreach (var call in calls.Where(call => !call.FoundNoServer))
+        foreach (var call in calls.Where(call => !call.WasNotBegun || call.Responses.Count > 0))
             Add(call);
         for (var revision = _seenTicks.Count - 2; revision >= 0; revision--)
             _seenTicks[revision] = Math.Min(_seenTicks[revision], _seenTicks[revision + 1]);

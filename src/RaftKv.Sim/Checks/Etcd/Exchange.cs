@@ -49,6 +49,13 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>Whether no server has taken the call, so that it certainly had no effect.</summary>
     public bool FoundNoServer { get; set; }
 
+    /// <summary>Whether etcd's Go client repeats the call even if it is a write. It must have had no effect.</summary>
+    public bool WasNotBegun => FoundNoServer
+        || Error is { Code: (int)GrpcStatus.Unavailable, Text: "there is no connection available" };
+
+    /// <summary>Whether the member has fallen behind during the call. It then reports progress unasked.</summary>
+    public bool HasMemberFallenBehind { get; set; }
+
     /// <summary>Whether the server knew that all members are upgraded; null if it learnt that meanwhile.</summary>
     public bool? WasUpgraded { get; set; } = true;
 

@@ -61,7 +61,7 @@ internal sealed class WatchCheck(
             return Cancel(watch, response);
         if (response.Events.Count > 0)
             return Events(watch, response);
-        return watch.Request.ProgressNotify
+        return watch.Request.ProgressNotify || call.HasMemberFallenBehind
             ? Progress(watch, response)
             : new(EtcdProperties.Progress, "it has not asked for progress", watch);
     }

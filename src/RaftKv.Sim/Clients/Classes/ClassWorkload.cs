@@ -74,7 +74,7 @@ internal sealed class ClassWorkload : IWorkload
     }
 
     /// <summary>One check and one reload for a version may delay a call.</summary>
-    public void StartSteadyClient(AvailabilityCheck check, Func<List<Machine>> healthyVoters)
+    public void StartSteadyClient(AvailabilityCheck check)
     {
         var world = _run.World;
         var pauses = new List<(KvServer Server, TimeSpan End)>();

@@ -99,7 +99,7 @@ internal sealed class ClerkWorkload : IWorkload
         Inspect();
     }
 
-    public void StartSteadyClient(AvailabilityCheck check, Func<List<Machine>> healthyVoters)
+    public void StartSteadyClient(AvailabilityCheck check)
     {
         var plain = new PlainOperations(_cluster, _configuration);
         AddGuest("steady", SteadyClient, GroupId.First).Run(job => check.RunAsync(

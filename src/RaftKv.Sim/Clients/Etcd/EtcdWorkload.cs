@@ -79,10 +79,10 @@ internal sealed class EtcdWorkload : IWorkload
 
     public void Start() => _hosts.ForEach(host => host.Start());
 
-    public void StartSteadyClient(Checks.AvailabilityCheck check, Func<List<Machine>> healthyVoters)
+    public void StartSteadyClient(Checks.AvailabilityCheck check)
     {
         var host = AddClient("steady", client =>
-            _notes.Begin(Activity.Caller, () => new SteadyClient(client, healthyVoters).RunAsync(check)));
+            _notes.Begin(Activity.Caller, () => new SteadyClient(client).RunAsync(check)));
         host.Start();
     }
 

@@ -44,12 +44,8 @@ internal sealed class ClassWaiters : IDisposable
         _maxTopics = machine.Sizes.WaitingQueries;
         _run = run;
         machine.Restored += OnChange;
-        // Without a leader, nothing changes here. Another server may know more.
-        replica.Notices.Changed += () =>
-        {
-            if (!replica.Raft.HasLeaderAndData)
-                ReferAll();
-        };
+        replica.Notices.Changed += ReferAllIfOutdated;
+        replica.Condition.ServingChanged += ReferAllIfOutdated;
     }
 
     /// <summary>The number of different queries that wait.</summary>
@@ -61,6 +57,8 @@ internal sealed class ClassWaiters : IDisposable
     /// <summary>Waits for a query that has passed its read barrier. No answer is older than this call.</summary>
     public async Task<KvReply> WaitAsync(KvRequest request, RpcReply? client)
     {
+        if (!_replica.Condition.Serves)
+            return _gate.SendElsewhere();
         var key = (request.Key, new KvKey(request.Value.Span));
         if (!_topics.TryGetValue(key, out var topic))
         {
@@ -102,6 +100,12 @@ internal sealed class ClassWaiters : IDisposable
     private void Refer(Waiter waiter) => waiter.Answer.TrySetResult(_referral.To(NodeId.None));
 
     private void ReferAll() => _topics.Values.SelectMany(topic => topic.Waiters).ToList().ForEach(Refer);
+
+    private void ReferAllIfOutdated()
+    {
+        if (!_gate.KeepsWaiters)
+            ReferAll();
+    }
 
     /// <summary>Notes that the state has changed. The queries run again once, after all commands of the turn.</summary>
     public void OnChange()

@@ -60,7 +60,8 @@ public sealed class KvServer : IDisposable
         Reads = new ReadGate(replica, machine, node.Memory, refusals, referral, group);
         Watches = new WaitingWatches(machine, time, replica.Background);
         _reader = new KvReader(replica, machine, Reads, upgrades);
-        var watcher = new KvWatcher(raft, machine, Reads, Watches, Settings, time, node.Options.Rpc.MaxBodyBytes);
+        replica.Condition.ServingChanged += Watches.WakeRequests;
+        var watcher = new KvWatcher(machine, Reads, Watches, Settings, time, node.Options.Rpc.MaxBodyBytes);
 
         // Writes
         var lag = new ApplyLagMonitor(replica, channels, time, () => Class is { Leader.BeginsVersion: true });
@@ -101,7 +102,7 @@ public sealed class KvServer : IDisposable
         _router = new CommandRouter(
             replica, machine, _reader, watcher, Class, check, upgrades, _maintenance, _requests, Queue, referral);
         _service = new KvService(node, machine, _router, Reads, Settings, Operations, () => Access);
-        _owner = new StoreOwner(options, machine, node.Memory, Memory, warnings, Settings, _maintenance, Class);
+        _owner = new StoreOwner(options, machine, node.Memory, Memory, warnings, Settings, _maintenance, Watches, Class);
         machine.Upgraded += replica.Notices.Upgraded;
     }
 

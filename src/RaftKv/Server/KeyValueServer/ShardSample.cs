@@ -55,6 +55,6 @@ internal sealed class ShardSample
 
     private static IEnumerable<NodeId> WorkingFollowersOf(Raft leader) =>
         from follower in leader.DescribeFollowers()
-        where !follower.HasLostData && follower.Silence < TimeoutsOfSilence * leader.Options.ElectionTimeout
+        where follower.Works(TimeoutsOfSilence * leader.Options.ElectionTimeout)
         select follower.Id;
 }

@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 [SuppressMessage("Design", "CA1001", Justification = "The replica sets the memory of its log to 0 when it stops.")]
 internal sealed class StoreOwner(
     KvOptions options, KvStateMachine machine, MemoryAccount account, MemoryGuard memory, MemoryWarnings warnings,
-    LiveSettings settings, LeaderMaintenance maintenance, ClassServer? hosted) : IReplicaOwner
+    LiveSettings settings, LeaderMaintenance maintenance, WaitingWatches watches, ClassServer? hosted) : IReplicaOwner
 {
     private readonly MemoryHold _log = new(account, MemoryUse.Log);
 
@@ -33,6 +33,8 @@ internal sealed class StoreOwner(
     public LogIndex LastObsolete => hosted?.LastObsolete ?? LogIndex.Zero;
 
     public bool HoldsOneState => options.HoldsOneState;
+
+    public bool HasWaitingClients => watches.Count > 0 || hosted is { Waiters.Count: > 0 };
 
     public int RecordedProtocol => machine.State.Format.Protocol;
 

@@ -11,6 +11,9 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : IRpcService
 {
+    /// <summary>A status names no more groups for one kind of trouble.</summary>
+    private const int MostNamed = 3;
+
     private readonly NewMemberCheck _newMembers = new(node.Links.Channels, self)
     {
         OwnStatus = () => node.Find(GroupId.First) is { } first ? StatusOf(node, first) : null,
@@ -200,13 +203,21 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
     /// <summary>Names a few of the groups that a fault has stopped. An error of the disk stops all.</summary>
     private static IEnumerable<string> DeadGroupsOf(RaftNode node)
     {
-        const int MostNamed = 3;
         GroupId[] dead = [.. node.Groups.Where(group => node.Find(group)!.Fault is not null)];
         foreach (var group in dead.Take(MostNamed))
             yield return $"{group}: {node.Find(group)!.Fault}";
         if (dead.Length > MostNamed)
             yield return $"{dead.Length - MostNamed} further groups have stopped; see the log";
     }
+
+    /// <summary>Says where the node is not current. The operator asks each shard, but no other further group.</summary>
+    private static IEnumerable<string> ConditionsOf(RaftNode node, IReplica asked) => (
+        from id in node.Groups
+        let replica = node.Find(id)!
+        let report = replica.Condition.Report
+        where report.IsNotable && (replica == asked || !node.Options.NodesReturn)
+        orderby report.Condition descending
+        select replica == asked ? $"it {report}" : $"in {id}, it {report}").Take(MostNamed);
 
     private KvReply Starting()
     {
@@ -245,6 +256,8 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
             LogDisk = node.Reports.Disk.Log,
             Faults = [.. node.Health.Faults, .. DeadGroupsOf(node), .. StallsOf(node)],
             Warnings = node.Health.Warnings,
+            Condition = replica.Condition.Report.Condition,
+            ConditionRemarks = [.. ConditionsOf(node, replica)],
             Hashes = replica.StateHashes,
             HasLostFiles = raft.IsWithdrawn,
             Incarnation = node.Incarnation,

@@ -70,6 +70,19 @@ internal sealed partial class DiskMonitor
     /// <summary>Says what the node waits for, and what to do; <see langword="null"/> if it does not wait.</summary>
     public string? Fault => Explain(FindWait(_node.Health.Needs));
 
+    /// <summary>
+    /// Whether the <see cref="Fault"/> is no reason to take the node out of a load balancer. Its log still takes
+    /// deletions, and the other voters lack space, too.
+    /// </summary>
+    public bool IsFaultShared => !IsLogFull && !HaveOthersRoom;
+
+    /// <summary>
+    /// Says why the cluster would stop growing while another voter restarts; <see langword="null"/> if this node has
+    /// room for its next snapshot, or the others have none either.
+    /// </summary>
+    public string? RestartFault =>
+        (_isLasting || Shortage >= DiskShortage.Recent) && HaveOthersRoom ? LastingProblem : null;
+
     /// <summary>Says what lacks space although the node is ready; <see langword="null"/> if nothing does.</summary>
     public string? Warning => Fault is null ? Problem : null;
 
@@ -82,6 +95,11 @@ internal sealed partial class DiskMonitor
     private string LastingProblem => _account.Balance.LogSurplusBytes <= 0 ? NoRoomForLog : NoRoomToGrow;
 
     private IEnumerable<IReplica> Replicas => _node.Replicas.Where(replica => !replica.IsStopped);
+
+    /// <summary>Whether the other voters with space are a majority, in one of the groups of this node.</summary>
+    private bool HaveOthersRoom => Replicas.Any(replica => replica.Raft.Role == Role.Leader
+        ? Voters.LeadsWithSpace(replica, hasOwnSpace: false)
+        : replica.Disk.IsDispensable);
 
     /// <remarks>A snapshot frees nothing before the log has recorded it.</remarks>
     private bool IsReclaiming =>

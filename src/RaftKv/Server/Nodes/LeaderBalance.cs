@@ -128,7 +128,8 @@ internal sealed class LeaderBalance : IDisposable
 
     /// <summary>A successor that is slow to take over would stop the group for as long.</summary>
     private static bool CanTakeOverAtOnce(Progress follower, Raft leader) => leader.Configuration.IsVoter(follower.Id)
-        && follower.Condition == NoticeKind.FollowerReplicates && follower.Match >= leader.CommitIndex;
+        && follower.Condition == NoticeKind.FollowerReplicates && follower.Match >= leader.CommitIndex
+        && leader.ConditionOf(follower) == MemberCondition.Current;
 
     private int SharedGroupsLedBy(NodeId node) => _groups.Values.Count(replica => _nodeOf(replica.Raft.Leader) == node);
 

@@ -39,6 +39,12 @@ internal sealed class MemberChannels(RaftNode node, GroupId group)
     public Task<ServerStatus?> AskStatusAsync(Member member, TimeSpan timeout) =>
         AskStatusAsync(TargetOf(member), timeout);
 
+    /// <summary>Asks a server that the configuration may lack, such as the leader of a new member.</summary>
+    public Task<ServerStatus?> AskStatusAsync(NodeId server, TimeSpan timeout) =>
+        node.Find(group) is { } replica && node.Links.AddressOf(server, replica.Raft.Configuration) is { } address
+            ? AskStatusAsync(address, timeout)
+            : Task.FromResult<ServerStatus?>(null);
+
     /// <summary>Asks the member that has an address now, like the other overload.</summary>
     public Task<ServerStatus?> AskStatusAsync(string address, TimeSpan timeout) =>
         AskStatusAsync(new ChannelTarget(address, NodeId.None, ChannelUse.ShortRequests), timeout);

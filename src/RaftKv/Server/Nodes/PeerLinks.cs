@@ -120,11 +120,12 @@ internal sealed class PeerLinks(
             return;
         var server = nodeOf(message.To);
         var link = LinkTo(server, address, configuration);
-        link.Send(message, group, stamp);
+        var isOfVoter = configuration.IsVoter(message.From);
+        link.Send(message, group, stamp, isOfVoter);
         // A follower that is behind may know only a former address of its leader, and needs to answer to get further.
         if (message.Kind is MessageKind.AppendReply or MessageKind.SnapshotReply && link.Problem is not null
             && _reportedAddresses.TryGetValue(server, out var reported) && reported != address)
-            LinkTo(server, reported, configuration).Send(message, group, stamp);
+            LinkTo(server, reported, configuration).Send(message, group, stamp, isOfVoter);
     }
 
     /// <summary>Sends a report to a node if it is connected.</summary>

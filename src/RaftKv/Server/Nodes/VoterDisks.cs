@@ -206,7 +206,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
         }
     }
 
-    /// <summary>Finds the voter with the most space, if the others can go on for a while without this node.</summary>
+    /// <summary>Finds the current voter with the most space, if the others can go on without this node.</summary>
     /// <remarks>One that reports nothing comes last. It may run an older release, which ends on a full disk.</remarks>
     private NodeId? FindSuccessor(Raft leader)
     {
@@ -215,8 +215,11 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
             .Where(voter => voter != leader.Id && IsPresent(leader, voter) && SurplusOf(leader, voter) > leastBytes)
             .ToList();
         return others.Count > 0 && IsMajority(leader, others.Contains)
-            ? others.MaxBy(voter => ReportOf(voter)?.SurplusBytes ?? 0)
+            ? others.MaxBy(voter => (IsCurrent(voter), ReportOf(voter)?.SurplusBytes ?? 0))
             : null;
+
+        bool IsCurrent(NodeId voter) =>
+            leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Current);
     }
 }
 

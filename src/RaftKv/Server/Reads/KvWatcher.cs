@@ -8,7 +8,6 @@ namespace RaftKv.Server;
 /// Answers the watches of Clerks. Each is a long poll: it reads the changes in its range from the history, and waits if
 /// there are none yet. The etcd API has its own streams, which share only <see cref="WaitingWatches"/> with these.
 /// </summary>
-/// <param name="raft">Knows whether there is a leader.</param>
 /// <param name="machine">The store.</param>
 /// <param name="gate">Admits each slice.</param>
 /// <param name="waiting">Holds the watches that have read everything.</param>
@@ -16,7 +15,7 @@ namespace RaftKv.Server;
 /// <param name="time">The node's clock.</param>
 /// <param name="maxBodyBytes">The largest reply.</param>
 internal sealed class KvWatcher(
-    Raft raft, KvStateMachine machine, ReadGate gate, WaitingWatches waiting, LiveSettings settings, TimeProvider time,
+    KvStateMachine machine, ReadGate gate, WaitingWatches waiting, LiveSettings settings, TimeProvider time,
     int maxBodyBytes)
 {
     /// <summary>Answers a valid watch when there are changes, or when its time is over.</summary>
@@ -29,12 +28,12 @@ internal sealed class KvWatcher(
         var page = new EventPage(machine, reader, scope, settings, maxBodyBytes);
         while (true)
         {
-            var isReady = await scope.NextSliceAsync(machine.Turns.Watches);
+            // A restore would hold the next slice up for long.
+            var isReady = gate.KeepsWaiters && await scope.NextSliceAsync(machine.Turns.Watches);
             if (disconnected.IsCancellationRequested)
                 return KvReader.Disconnected;
-            // Without a leader, another server may know more.
-            if (!isReady || !raft.ExpectsChanges)
-                return gate.SendElsewhere();
+            if (!isReady || !gate.KeepsWaiters)
+                return SendElsewhere(reader);
             if (page.ReadSlice() is { } reply)
                 return reply;
             // A revision of several slices waits for the connection's other long replies, and holds nothing meanwhile.
@@ -50,5 +49,15 @@ internal sealed class KvWatcher(
                 return page.ToReply();
             reader.SkipTo(await waiting.WaitAsync(request.Range!, reader.Next, deadline, disconnected));
         }
+    }
+
+    /// <summary>
+    /// Refers a watch, with the revision up to which it has no changes. It goes on from there, because the next server
+    /// may have compacted the earlier ones.
+    /// </summary>
+    private KvReply SendElsewhere(KvEventReader reader)
+    {
+        var referral = gate.SendElsewhere();
+        return referral with { Result = referral.Result with { Revision = reader.Next - 1 } };
     }
 }

@@ -33,6 +33,12 @@ internal sealed class ReadGate(
     /// <summary>Whether so many reads wait that further ones are refused.</summary>
     public bool IsOverloaded => machine.Turns.Reads.Waiting + WaitingForPermits >= machine.Sizes.WaitingReplies;
 
+    /// <summary>
+    /// Whether a Clerk may wait here for changes. Another server may know more than one that is behind or has no
+    /// leader.
+    /// </summary>
+    public bool KeepsWaiters => replica.Raft.ExpectsChanges && replica.Condition.Serves;
+
     /// <summary>Opens the scope of one read.</summary>
     public ReadScope Open(IClientFlow? client) => new(this, machine, memory, refusals, client);
 
@@ -65,8 +71,10 @@ internal sealed class ReadGate(
         _ => referral.To(barrier.Leader),
     };
 
-    /// <summary>Sends the client to another server, because this one has stopped or has no leader.</summary>
-    public KvReply SendElsewhere() => referral.Elsewhere(group);
+    /// <summary>Sends the client to another server, because this one has stopped, is behind or has no leader.</summary>
+    public KvReply SendElsewhere() => replica is { IsStopped: false, Raft.ExpectsChanges: true }
+        ? referral.To(replica.Raft.Leader)
+        : referral.Elsewhere(group);
 
     /// <summary>Refuses a read because the queues are full, and counts that.</summary>
     public KvReply RefuseOverload() =>

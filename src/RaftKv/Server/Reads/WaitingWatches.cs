@@ -125,7 +125,7 @@ internal sealed class WaitingWatches
             Wake(waiting, _seen + 1);
     }
 
-    /// <summary>Wakes the requests, because this server has no leader.</summary>
+    /// <summary>Wakes the requests, because this server may have to send them elsewhere.</summary>
     public void WakeRequests()
     {
         while (_deadlines.TryDequeue(out var waiting, out _))

@@ -39,6 +39,9 @@ internal interface IReplica : IDisposable
     /// <summary>The age of the oldest write that is not durable.</summary>
     TimeSpan DiskDelay { get; }
 
+    /// <summary>Says whether the replica keeps up with its leader.</summary>
+    ReplicaCondition Condition { get; }
+
     /// <summary>Lets callers wait while the replica hears no leader.</summary>
     LeaderSilence Silence { get; }
 

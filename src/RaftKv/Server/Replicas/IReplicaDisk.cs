@@ -8,6 +8,9 @@ internal interface IReplicaDisk
     /// <summary>The file for which the replica lacks space; <see langword="null"/> if it waits for nothing.</summary>
     DiskWait? Wait { get; }
 
+    /// <summary>Whether the log has too little room for further commands.</summary>
+    bool IsLogFull { get; }
+
     /// <summary>Whether the leader's snapshot has no room.</summary>
     bool CannotReceive { get; }
 

@@ -72,6 +72,9 @@ internal interface IReplicaOwner
 
     // Members and status
 
+    /// <summary>Whether clients wait for changes of the state. They cannot tell that it is outdated.</summary>
+    bool HasWaitingClients => false;
+
     /// <summary>The protocol version that the log has recorded, and so every member needs; 0: none.</summary>
     int RecordedProtocol => 0;
 

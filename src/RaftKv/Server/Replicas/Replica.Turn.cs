@@ -16,6 +16,8 @@ public sealed partial class Replica<TResult>
 
     ReplicaNotices IReplica.Notices => Notices;
 
+    ReplicaCondition IReplica.Condition => Condition;
+
     BackgroundWork IReplica.Background => Background;
 
     LogSpill IReplica.Spill => Spill;
@@ -77,7 +79,9 @@ public sealed partial class Replica<TResult>
             _monitor.Begin();
             // Another replica may have stopped in the middle of its turn.
             _effects.Clear();
-            _raft.UnappliedBytes = State.IsRestoring ? _installer.UnreadBytes : Applier.UnappliedBytes;
+            _raft.UnappliedBytes = State.IsRestoring ? _installer.UnreadBytes
+                : Condition.IsCurrent ? 0
+                : Math.Max(1, Applier.UnappliedBytes);
             TakeInputs(now);
             Outbox.ReleaseHeldMessages();
             if (_commitNotice.Deadline <= now)
@@ -100,11 +104,13 @@ public sealed partial class Replica<TResult>
             if (!_stopped)
                 Disk.TurnEnded();
             if (!_stopped)
+                Condition.TurnEnded(now);
+            if (!_stopped)
             {
                 CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
                 _commitNotice.TurnEnded(now);
                 var deadlineOfCore = Math.Min(_raft.NextDeadline, _raft.HandOverDeadline);
-                _inbox.WakeAt(Math.Min(deadlineOfCore, _commitNotice.Deadline));
+                _inbox.WakeAt(Math.Min(deadlineOfCore, Math.Min(_commitNotice.Deadline, Condition.Deadline)));
                 Spill.TurnEnded();
                 Notices.TurnEnded();
                 if (Assertions.AreOn)

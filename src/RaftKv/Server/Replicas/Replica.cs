@@ -75,6 +75,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _commitNotice = new(_raft);
         _silence = new(_raft, platform.Time, Now);
         _stall = new(_raft);
+        Condition = new(this, _raft, new LeaderComparison(this, _raft, peers, Now), Now);
         _inbox = new(platform, memory, Now, RunTurn);
         Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer) { Applied = recovered.Snapshot.Index };
         _persister.MoveWanted = Storage.PlanMove;
@@ -120,6 +121,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal BackgroundWork Background { get; }
 
     internal ReplicaNotices Notices { get; }
+
+    internal ReplicaCondition Condition { get; }
 
     /// <summary>The requests that wait for the end of a failover.</summary>
     internal HeldRequests NextLeader { get; } = new();
@@ -187,6 +190,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     public void Receive(in Message message)
     {
         Snapshots.CatchUp.Note(message);
+        Condition.Note(message);
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
             if (!_raft.Accepts(message) || Snapshots.RefusesEntries)
@@ -261,6 +265,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             return Task.FromResult(new ReadOutcome(ReadStatus.NoLeader, NodeId.None));
         var number = _pendingReads.Register(out var outcome);
         _inbox.Add(Input.Read(number, byLease));
+        Condition.NoteRead(outcome);
         return outcome;
     }
 

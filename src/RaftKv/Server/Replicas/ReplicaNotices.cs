@@ -22,6 +22,7 @@ internal sealed class ReplicaNotices(
     private readonly (LogIndex Applied, LogIndex Last) _atStart = (raft.AppliedIndex, raft.LastIndex);
     private (Role Role, Term Term, NodeId Leader) _loggedRole;
     private Configuration? _loggedConfiguration;
+    private bool _isLoggedAsBehind;
 
     /// <summary>Raised at the end of a turn in which this server has found a leader, or has become one.</summary>
     public event Action? LeaderFound;
@@ -90,6 +91,22 @@ internal sealed class ReplicaNotices(
         var text = $"takes no part in elections for up to {Milliseconds(earlierPromise.Ticks)}: "
             + "it promised that before its restart, so that a leader could answer reads by a lease";
         ReplicaLog.Noticed(logger, LogLevel.Information, name, text);
+    }
+
+    /// <summary>Logs that a replica which has served falls behind, and that it has recovered from that.</summary>
+    public void ConditionChanged(ConditionReport before, ConditionReport after)
+    {
+        if (_isLoggedAsBehind && after.Condition == MemberCondition.Current)
+        {
+            _isLoggedAsBehind = false;
+            ReplicaLog.Noticed(logger, LogLevel.Information, name, "is current again");
+        }
+        // Every start is behind, and a lack of a leader has its own warning.
+        else if (before == ConditionReport.Current && after.IsNotable && after.Cause != ConditionCause.NoLeader)
+        {
+            _isLoggedAsBehind = true;
+            ReplicaLog.Noticed(logger, LogLevel.Warning, name, $"{after}. It sends its clients to other members");
+        }
     }
 
     public void AppliesSlowly(NodeId successor, LogIndex entry, TimeSpan time)

@@ -285,7 +285,8 @@ public sealed class OwnGroupTests
     /// <summary>Writes a command, which all these replicas must apply.</summary>
     private static async Task WriteAsync(Rig rig, params Replica<string?>[] replicas)
     {
-        await rig.SleepAsync(TimeSpan.FromSeconds(3));
+        // After exactly three seconds, a node that leads several groups hands one over.
+        await rig.SleepAsync(TimeSpan.FromSeconds(3) + Rig.Moment);
         var leader = Assert.Single(replicas, replica => replica.Raft.Role == Role.Leader);
         Assert.Equal(ProposalStatus.Applied, (await leader.ProposeAsync(_command)).Status);
         await rig.UntilAsync(() => replicas.All(each => each.Applied == leader.Applied), TimeSpan.FromSeconds(1));

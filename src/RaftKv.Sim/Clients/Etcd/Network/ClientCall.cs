@@ -22,7 +22,7 @@ internal sealed class ClientCall
     private bool _isClosed;
     private int _read;
 
-    public ClientCall(SimWorld world, SimNode client, EtcdMembers members, Exchange exchange, IMessage request)
+    public ClientCall(SimWorld world, SimNode client, IEtcdPorts members, Exchange exchange, IMessage request)
     {
         (_world, _loop, Exchange) = (world, (SimLoop)client.Platform!.Loop, exchange);
         _isStream = MethodPaths.IsStream(exchange.Path);

@@ -21,7 +21,7 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// Serves the etcd API on every server of a cluster. It also checks that a call which requires a leader does not
 /// outlast the member's leader for long.
 /// </summary>
-internal sealed class EtcdMembers
+internal sealed class EtcdMembers : IEtcdPorts
 {
     /// <summary>A member waits 3 to 4 election time-outs for a leader, by a clock that may run at half speed.</summary>
     private const int TimeoutsWithoutLeader = 9;
@@ -53,7 +53,6 @@ internal sealed class EtcdMembers
 
     public Situations Situations => _cluster.Situations;
 
-    /// <inheritdoc cref="EtcdSettings.SendsBursts"/>
     public bool GetsBursts => _settings.SendsBursts;
 
     /// <summary>No server takes a call from up to this time: its connection led to a cluster that is gone.</summary>
@@ -73,8 +72,6 @@ internal sealed class EtcdMembers
         && port.Server.Replica.Raft is { Role: Role.Leader } raft
         && raft.Configuration.Find(_cluster.Machines[host].Member.Id) is null);
 
-    /// <summary>Begins to serve a call.</summary>
-    /// <returns>Null if no process listens.</returns>
     public ServedCall? Accept(ClientCall client, byte[] request)
     {
         var exchange = client.Exchange;
@@ -87,6 +84,7 @@ internal sealed class EtcdMembers
         exchange.Process = port.Services;
         exchange.Shortages = _cluster.Machines[exchange.Member].Shortages;
         var before = port.Snapshots;
+        var falls = port.Falls;
         var wasUpgraded = port.Server.Versions.AreRecorded;
         var revision = _cluster.Current.Groups[0].Revision;
         if (!port.Connections.TryGetValue(client.Host, out var connection))
@@ -98,6 +96,7 @@ internal sealed class EtcdMembers
             Sending = () =>
             {
                 exchange.Snapshots = (before, port.Snapshots);
+                exchange.HasMemberFallenBehind = port.Falls > falls;
                 exchange.WasUpgraded = port.Server.Versions.AreRecorded == wasUpgraded ? wasUpgraded : null;
             },
             Writing = response =>
@@ -242,6 +241,7 @@ internal sealed class EtcdMembers
         _cluster.Machines[host].IsHashing = () => hasher.IsBusy;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop, monitor);
         server.StateMachine.Restored += () => port.Snapshots++;
+        server.Replica.Condition.ServingChanged += () => port.Falls += server.Replica.Condition.Serves ? 0 : 1;
         if (_settings.TurnTime > TimeSpan.Zero)
             server.Turns.LongReads.PostTurn = turn =>
                 _run.World.After(NextTurnTime(port), () => port.Loop.Post(_ => turn(), null));
@@ -295,6 +295,9 @@ internal sealed class EtcdMembers
     private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop, MemberMonitor Monitor)
     {
         public int Snapshots { get; set; }
+
+        /// <summary>How often the member has fallen behind.</summary>
+        public int Falls { get; set; }
 
         public bool IsStopping { get; set; }
 

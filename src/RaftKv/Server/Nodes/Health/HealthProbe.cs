@@ -46,7 +46,7 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
     public async Task<HealthReport> ReadyPageAsync(string query, params HealthResult[] more) => Page(
         await ReadyAsync(needsVote: Parameters(query).Contains(VotersOnly)), query,
         Alarms.Where(alarm => alarm.Kind == KvAlarmKind.Corrupt).Take(1)
-            .Select(alarm => new HealthResult("data_corruption", $"{alarm.Refusal}")).Concat(more));
+            .Select(alarm => new HealthResult("data_corruption", $"{alarm.Refusal}")).Concat(more)).ForReadiness();
 
     private IReadOnlyList<KvAlarm> Alarms => Health?.Alarms() ?? [];
 

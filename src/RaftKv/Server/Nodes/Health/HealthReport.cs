@@ -10,6 +10,9 @@ internal readonly record struct HealthResult(string Check, string? Problem)
 {
     /// <summary>How a report words the failure.</summary>
     public string Failure { get; init; } = $"{Check} failed: {Problem}";
+
+    /// <summary>Whether the other members have the problem, too. Then it makes no node unready.</summary>
+    public bool IsShared { get; init; }
 }
 
 /// <summary>The results of all checks of a node.</summary>
@@ -18,8 +21,18 @@ internal sealed record HealthReport(IReadOnlyList<HealthResult> Results)
     /// <summary>Whether all checks have passed.</summary>
     public bool IsHealthy => Results.All(result => result.Problem is null);
 
+    /// <summary>The problems that <see cref="ForReadiness"/> has let pass.</summary>
+    public IReadOnlyList<string> SharedProblems { get; private init; } = [];
+
     /// <summary>The HTTP status for probes.</summary>
     public int HttpStatus => IsHealthy ? 200 : 503;
+
+    /// <summary>Lets shared problems pass, or a load balancer would drop all members at once.</summary>
+    public HealthReport ForReadiness() =>
+        new([.. Results.Select(result => result.IsShared ? new HealthResult(result.Check, null) : result)])
+        {
+            SharedProblems = [.. Results.Where(result => result.IsShared).Select(result => result.Failure)],
+        };
 
     /// <summary>A line for each check, as etcd's <c>/livez</c> and <c>/readyz</c> have.</summary>
     public string ToText() => string.Concat(Results.Select(

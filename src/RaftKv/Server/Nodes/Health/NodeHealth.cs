@@ -118,7 +118,7 @@ internal sealed class NodeHealth : IDisposable
         [
             First("data", replicas.Select(replica => replica.Data)),
             .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(faults => First(faults.Key, faults)),
-            First("disk", [Space.Fault, await disk]),
+            JudgeDisk(await disk),
             First("linearizable_read", replicas.Select(replica => replica.Read)),
             First("commit", replicas.Select(replica => replica.Commit)),
         ]);
@@ -129,7 +129,7 @@ internal sealed class NodeHealth : IDisposable
     {
         var report = await CheckAsync();
         var problem = Rafts.Any(raft => raft.Configuration.IsVoter(raft.Id))
-            ? VoterFault()
+            ? VoterFault() ?? Space.RestartFault
             : "this node has no vote; add it to the cluster, or promote it if it is a learner";
         return new HealthReport([.. report.Results, new("voter", problem)]);
     }
@@ -142,6 +142,11 @@ internal sealed class NodeHealth : IDisposable
 
     private static bool Differs(string stored, string configured) =>
         !stored.Equals(configured, StringComparison.OrdinalIgnoreCase);
+
+    /// <remarks>The probe's own file needs space, too, so its failure adds nothing to a lack of space.</remarks>
+    private HealthResult JudgeDisk(string? problemOfProbe) => Space.Fault is { } lack
+        ? new("disk", lack) { IsShared = Space.IsFaultShared }
+        : new("disk", problemOfProbe);
 
     private List<ReplicaHealth> NeededReplicas()
     {

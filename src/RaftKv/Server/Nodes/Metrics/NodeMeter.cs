@@ -24,6 +24,7 @@ internal sealed class NodeMeter<TResult>
         _first = first;
         _groups = new MeteredGroups<Replica<TResult>>(groups);
         AddElections();
+        AddCondition();
         AddLog();
         Gauge("raftkv_connections", "Open connections of clients and other nodes.", () => node.Rpc.Accepted.Count);
         AddMemory();
@@ -83,6 +84,22 @@ internal sealed class NodeMeter<TResult>
             "raftkv_role",
             () => LabelNames<Role>.All.Select(role => Labelled(raft.Role == role.Value ? 1 : 0, "role", role.Label)),
             description: "1 for the role that this node has, 0 for the others.");
+    }
+
+    private void AddCondition()
+    {
+        _meter.CreateObservableGauge(
+            "raftkv_member_condition", Measure,
+            description: "0: the node is current, 1: behind, 2: stuck. With several groups, the worst counts.");
+
+        // A node with shards need not be in the controller.
+        Measurement<long> Measure()
+        {
+            var reports = _groups.All.Append(_first).Select(replica => replica.Condition.Report);
+            var worst = reports.MaxBy(report => (report.Cause != ConditionCause.NoMember, report.Condition))!;
+            var cause = LabelNames<ConditionCause>.All.First(each => each.Value == worst.Cause);
+            return Labelled((long)worst.Condition, "cause", cause.Label);
+        }
     }
 
     private void AddLog()

@@ -1,0 +1,70 @@
+using RaftKv.Consensus;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Asks the leader for its status while a follower's reads are slow. If the leader is no further, all members are
+/// equally slow, and clients would gain nothing elsewhere. All times are in ticks.
+/// </summary>
+internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, ReplicaPeers peers, Func<long> now)
+{
+    private bool _isAsking;
+    private long _askedAt;
+
+    /// <summary>What the leader had applied when it was asked, until the follower has applied that, too.</summary>
+    private (LogIndex Index, long AskedAt)? _goal;
+
+    /// <summary>When the leader last answered, or else when the comparison began.</summary>
+    public long ContactAt { get; private set; }
+
+    /// <summary>Whether the leader has said that it cannot count on this follower.</summary>
+    public bool IsGivenUp { get; private set; }
+
+    /// <summary>When the next question is due.</summary>
+    public long NextQuestionAt =>
+        _isAsking || raft.Role != Role.Follower || raft.Leader == NodeId.None ? long.MaxValue : _askedAt + Timeout;
+
+    private long Timeout => raft.Options.ElectionTimeout.Ticks;
+
+    private long Patience => Raft.TimeoutsOfCondition * Timeout;
+
+    /// <summary>Forgets the leader's answers. The first question follows after an election timeout.</summary>
+    public void Restart(long at)
+    {
+        _askedAt = at;
+        ContactAt = at;
+        IsGivenUp = false;
+        _goal = null;
+    }
+
+    public void AskIfDue(long at)
+    {
+        if (at < NextQuestionAt)
+            return;
+        _isAsking = true;
+        _askedAt = at;
+        replica.Background.Run(_ => AskAsync(at), then: replica.ScheduleTurn);
+    }
+
+    /// <summary>Whether the follower has just reached, in time, what its leader had applied.</summary>
+    public bool TakeSuccess(long at)
+    {
+        if (_goal is not var (index, askedAt) || replica.Applied < index)
+            return false;
+        _goal = null;
+        return at - askedAt < Patience && !IsGivenUp && raft.ExpectsChanges;
+    }
+
+    private async Task AskAsync(long askedAt)
+    {
+        var status = await peers.AskStatus(raft.Leader, TimeSpan.FromTicks(Patience - Timeout));
+        _isAsking = false;
+        // An answer from before the last restart says nothing.
+        if (status is not { Role: Role.Leader } || status.Term < raft.Term || askedAt != _askedAt)
+            return;
+        ContactAt = now();
+        IsGivenUp = status.Followers.Any(each => each.Id == raft.Id && !each.Works(TimeSpan.FromTicks(Patience)));
+        if (_goal is not { } goal || askedAt - goal.AskedAt >= Patience)
+            _goal = (status.Applied, askedAt);
+    }
+}

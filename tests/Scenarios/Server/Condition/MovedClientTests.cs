@@ -1,0 +1,195 @@
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
+using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Sim.Cluster;
+using Xunit;
+using static RaftKv.Rigs.EtcdCalls;
+using StatusRequest = RaftKv.Etcd.Protocol.StatusRequest;
+
+namespace RaftKv.Scenarios.Server;
+
+/// <summary>What the clients of a member get while it is not current.</summary>
+public sealed class MovedClientTests
+{
+    /// <summary>etcd's Go client repeats a write only after exactly this text.</summary>
+    private const string Elsewhere = "there is no connection available";
+
+    private static RangeRequest Get => new() { Key = Bytes("k") };
+
+    [Fact]
+    public void A_watch_ends_within_five_timeouts_and_a_quiet_one_learns_its_revision() => SickLab.Run(async lab =>
+    {
+        var quiet = await lab.OpenAsync(lab.Sick, Watch("quiet"));
+        var busy = await lab.OpenAsync(lab.Sick, Watch("k"));
+        var revision = await lab.PutAsync("k");
+        await lab.SleepAsync(1);
+
+        lab.Hold(lab.Sick);
+        await lab.PutAsync("k");
+        await lab.UntilAsync(() => quiet.End.IsCompleted && busy.End.IsCompleted, 5);
+
+        var failure = (await quiet.End)!;
+        Assert.Equal((GrpcStatus.Unavailable, Elsewhere), (failure.Status, failure.Message));
+        var progress = (WatchResponse)quiet.Responses[^1];
+        Assert.Equal((false, 0, revision), (progress.Created, progress.Events.Count, progress.Header.Revision));
+        // After a report of its event's own revision, an older Go client would get that event again.
+        Assert.Single(((WatchResponse)busy.Responses[^1]).Events);
+    });
+
+    [Fact]
+    public void A_member_that_is_behind_refuses_only_what_needs_its_state() => SickLab.Run(async lab =>
+    {
+        await lab.FallBehindAsync();
+
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, Get));
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, Watch("k")));
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, Transaction(new() { RequestRange = Get })));
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new RangeRequest(Get) { Serializable = true }));
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v")));
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new LeaseGrantRequest { TTL = 60 }));
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new StatusRequest()));
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new MemberListRequest()));
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new CompactionRequest { Revision = 2 }));
+    });
+
+    [Fact]
+    public void A_read_that_waits_moves_when_its_member_falls_behind() => SickLab.Run(async lab =>
+    {
+        lab.Hold(lab.Sick);
+        await lab.PutAsync("k");
+
+        var read = await lab.OpenAsync(lab.Sick, Get);
+        await lab.UntilAsync(() => read.End.IsCompleted, 4);
+
+        Assert.Equal(Elsewhere, (await read.End)?.Message);
+    });
+
+    [Fact]
+    public void A_member_serves_again_as_soon_as_it_has_caught_up() => SickLab.Run(async lab =>
+    {
+        await lab.FallBehindAsync(seconds: 8);
+
+        await lab.UntilAsync(() => lab.Sick.Replica.Applied == lab.Leader.Replica.Applied, 8);
+
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, Get));
+    });
+
+    [Fact]
+    public void Only_a_write_that_has_not_begun_is_sent_elsewhere() => SickLab.Run(async lab =>
+    {
+        lab.Mute(lab.Sick);
+
+        var inDoubt = await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v"));
+        var refused = await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v"));
+
+        Assert.Equal("etcdserver: request timed out", inDoubt);
+        Assert.Equal(Elsewhere, refused);
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, new LeaseKeepAliveRequest { ID = 7 }));
+        var stale = new RangeRequest(Get) { Serializable = true };
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, Transaction(new() { RequestRange = stale })));
+    });
+
+    [Fact]
+    public void A_member_that_replays_takes_no_client_from_its_start_on() => SickLab.Run(async lab =>
+    {
+        await lab.RestartSlowlyAsync();
+        await lab.SleepAsync(0.5);
+        var began = lab.World.Now;
+
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v")));
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, new LeaseKeepAliveRequest { ID = 7 }));
+        Assert.InRange((lab.World.Now - began).TotalSeconds, 0.6, 0.7);
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new StatusRequest()));
+    });
+
+    [Fact]
+    public void A_call_of_Lock_keeps_its_place_and_waits_at_the_leader() => SickLab.Run(async lab =>
+    {
+        await lab.PutAsync("job/holder");
+        var waiter = await lab.OpenAsync(lab.Sick, new LockRequest { Name = Bytes("job") });
+        await lab.SleepAsync(1);
+        await lab.FallBehindAsync();
+        await lab.SleepAsync(10);
+        Assert.False(waiter.End.IsCompleted);
+
+        Assert.Null(await lab.ErrorOfAsync(lab.Leader, new DeleteRangeRequest { Key = Bytes("job/holder") }));
+        await lab.UntilAsync(() => waiter.End.IsCompleted, 2);
+
+        Assert.Null(await waiter.End);
+        Assert.IsType<LockResponse>(Assert.Single(waiter.Responses));
+    });
+
+    [Fact]
+    public void A_quiet_watch_of_a_Clerk_moves_and_survives_a_compaction() => SickLab.Run(async lab =>
+    {
+        var host = lab.World.AddNode("watcher", _ => { });
+        var addresses = new[] { lab.Sick, lab.Healthy, lab.Leader }.Select(server => server.Node.Options.Address);
+        var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = [.. addresses] };
+        var from = await lab.PutAsync("other");
+        Task<KvEvents>? watch = null;
+        host.Start();
+        host.Post(() => watch = WatchAsync());
+        await lab.PutAsync("other");
+        var compaction = new CompactionRequest { Revision = await lab.PutAsync("other") };
+        await lab.SleepAsync(1);
+        Assert.Equal(1, lab.Sick.Watches.Count);
+        Assert.Null(await lab.ErrorOfAsync(lab.Leader, compaction));
+
+        lab.Hold(lab.Sick);
+        var revision = await lab.PutAsync("k");
+        await lab.UntilAsync(() => watch!.IsCompleted, 5);
+
+        Assert.Equal(revision, Assert.Single((await watch!).Changes).Item.ModRevision);
+
+        async Task<KvEvents> WatchAsync()
+        {
+            await using var clerk = new Clerk(host.Platform!, options);
+            return await clerk.ReadEventsAsync(KvScan.Of("k"), from, TimeSpan.FromMinutes(1));
+        }
+    });
+
+    [Fact]
+    public void Members_that_are_equally_slow_keep_their_clients() => SickLab.Run(async lab =>
+    {
+        var watch = await lab.OpenAsync(lab.Sick, Watch("k"));
+        await lab.PutAsync("opens the session");
+        await lab.SleepAsync(1);
+        lab.Cluster.Servers.ForEach(server => lab.Hold(server, seconds: 8));
+        await lab.OpenAsync(lab.Leader, KeyRequests.Put("k", "v"));
+        var reads = new List<Task<string?>>();
+
+        // Each read waits for less than the five seconds after which any member gives it up.
+        await lab.SleepAsync(3.5);
+        for (var second = 0; second < 5; second++)
+        {
+            reads.AddRange(lab.Cluster.Servers.Select(server => lab.ErrorOfAsync(server, Get)));
+            await lab.SleepAsync(1);
+        }
+
+        Assert.All(await Task.WhenAll(reads), Assert.Null);
+        Assert.False(watch.End.IsCompleted);
+        Assert.Single(((WatchResponse)watch.Responses[^1]).Events);
+    });
+
+    [Fact]
+    public void A_leader_refuses_nothing() => SickLab.Run(async lab =>
+    {
+        var leader = lab.Leader;
+        var watch = await lab.OpenAsync(leader, Watch("k"));
+        lab.Cluster.Servers.ForEach(server => lab.Hold(server));
+        lab.KeepBusy();
+
+        await lab.SleepAsync(10);
+
+        Assert.Equal(MemberCondition.Current, SickLab.ConditionOf(leader).Condition);
+        Assert.Equal("etcdserver: request timed out", await lab.ErrorOfAsync(leader, Get));
+        Assert.False(watch.End.IsCompleted);
+    });
+
+    private static WatchRequest Watch(string key) => new() { CreateRequest = new() { Key = Bytes(key) } };
+
+    private static TxnRequest Transaction(RequestOp only) => new() { Success = { only } };
+}

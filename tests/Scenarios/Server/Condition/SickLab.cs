@@ -1,0 +1,135 @@
+using RaftKv.Consensus;
+using RaftKv.Etcd;
+using RaftKv.KeyValue;
+using RaftKv.Rigs;
+using RaftKv.Server;
+using RaftKv.Sim.Cluster;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Scenarios.Server;
+
+/// <summary>Three members on hosts of their own, with an election timeout of one second, and faults for them.</summary>
+internal sealed class SickLab
+{
+    private readonly Rig _rig;
+
+    private SickLab(Rig rig)
+    {
+        _rig = rig;
+        Cluster = new LabCluster(rig, 3)
+        {
+            HasOwnHosts = true,
+            Etcd = new EtcdLimits(),
+            Configure = options => LabCluster.WithTimeout(options, TimeSpan.FromSeconds(1)),
+        };
+    }
+
+    public LabCluster Cluster { get; }
+
+    public KvServer Leader => Cluster.Leader;
+
+    /// <summary>The follower with the lower id at the start. Without a reason, a leader would hand over to it.</summary>
+    public KvServer Sick { get; private set; } = null!;
+
+    /// <summary>The other follower.</summary>
+    public KvServer Healthy { get; private set; } = null!;
+
+    public SimWorld World => _rig.World;
+
+    public static void Run(Func<SickLab, Task> test) => Rig.Run(async rig =>
+    {
+        var lab = new SickLab(rig);
+        await lab.Cluster.StartAsync();
+        var followers = lab.Cluster.Servers.FindAll(server => server != lab.Leader);
+        lab.Sick = followers[0];
+        lab.Healthy = followers[1];
+        await test(lab);
+    });
+
+    public static NodeId IdOf(KvServer server) => server.Replica.Raft.Id;
+
+    public static ConditionReport ConditionOf(KvServer server) => server.Replica.Condition.Report;
+
+    public Task SleepAsync(double seconds) => _rig.SleepAsync(TimeSpan.FromSeconds(seconds));
+
+    public Task UntilAsync(Func<bool> holds, double seconds) => _rig.UntilAsync(holds, TimeSpan.FromSeconds(seconds));
+
+    public Task<long> PutAsync(string key) => LabCluster.OnAsync(Leader, () => Cluster.EtcdOf(Leader).PutAsync(key));
+
+    /// <summary>Begins a call of the etcd API.</summary>
+    public Task<LabCall> OpenAsync(KvServer member, Google.Protobuf.IMessage request) =>
+        LabCluster.OnAsync(member, () => Task.FromResult(new LabCall(Cluster.EtcdOf(member), request, login: null)));
+
+    /// <summary>Makes a call of the etcd API, and returns the text of its failure.</summary>
+    public async Task<string?> ErrorOfAsync(KvServer member, Google.Protobuf.IMessage request) =>
+        (await (await OpenAsync(member, request)).End)?.Message;
+
+    public Task<ProposalOutcome<Configuration>> ChangeAsync(MemberChangeKind kind, KvServer member, bool force = false)
+    {
+        var leader = Leader;
+        return LabCluster.OnAsync(leader, () => leader.Replica.ChangeMembershipAsync([new(kind, IdOf(member))], force));
+    }
+
+    /// <summary>Lets a member apply nothing for some time.</summary>
+    public void Hold(KvServer member, double seconds = 1000)
+    {
+        var length = TimeSpan.FromSeconds(seconds);
+        var end = _rig.Now + length;
+        member.Replica.HoldEntries(() => _rig.Now >= end);
+        World.After(length, ((IReplicaLoop)member.Replica).ScheduleTurn);
+    }
+
+    /// <summary>Lets each command take some time on a member.</summary>
+    public void SlowDown(KvServer member, TimeSpan perEntry)
+    {
+        (LogIndex Index, TimeSpan End) running = default;
+        member.Replica.Applier.MayApply = entry =>
+        {
+            if (entry.Index != running.Index)
+            {
+                running = (entry.Index, _rig.Now + perEntry);
+                World.After(perEntry, ((IReplicaLoop)member.Replica).ScheduleTurn);
+            }
+
+            return _rig.Now >= running.End;
+        };
+    }
+
+    public void HangDisk(KvServer member) =>
+        Cluster.HostOf(member).DiskFaults.HangsUntilTicks = (_rig.Now + TimeSpan.FromHours(1)).Ticks;
+
+    /// <summary>Drops all that a member sends to the others.</summary>
+    public void Mute(KvServer member) => World.Partition(
+        [Cluster.HostOf(member)], Cluster.Servers.Where(each => each != member).Select(Cluster.HostOf), isOneWay: true);
+
+    /// <summary>Lets <see cref="Sick"/> apply nothing, and waits until it knows that it is behind.</summary>
+    public async Task FallBehindAsync(double seconds = 1000)
+    {
+        Hold(Sick, seconds);
+        await PutAsync("missed");
+        await UntilAsync(() => !Sick.Replica.Condition.Serves, 5);
+    }
+
+    /// <summary>Starts <see cref="Sick"/> again, with a replay that does not end.</summary>
+    public async Task RestartSlowlyAsync()
+    {
+        var id = IdOf(Sick);
+        var host = Cluster.HostOf(Sick);
+        host.Crash(isPowerLoss: false);
+        host.Start();
+        await Cluster.StartAsync(id.Value);
+        Sick = Cluster.Servers.Single(server => IdOf(server) == id);
+        Hold(Sick);
+    }
+
+    /// <summary>Keeps one command open at the leader, for as long as the test runs.</summary>
+    public void KeepBusy()
+    {
+        var leader = Leader;
+        Cluster.HostOf(leader).Post(async void () =>
+        {
+            while (!leader.Replica.IsStopped)
+                await leader.ProposeAsync(LabCluster.Command(KvRequest.Get("k")));
+        });
+    }
+}
