@@ -174,7 +174,7 @@ internal sealed class EtcdServices : IDisposable
         {
             if (!method.ServesOnLearner)
                 _memberRules.RequireVoter();
-            await _member.Mover.RequireAsync(method.Needs, call);
+            await _member.Mover.RequireAsync(_memberRules.NeedOf(method), call);
             // A call that waits may propose one write after another.
             call.MayMove = method is { Needs: MemberNeed.FirstRead } or { Needs: MemberNeed.Leader, Waits: false };
             _memberRules.RequireFiles(method);

@@ -42,9 +42,13 @@ internal sealed class MemberRules(Store store, UserRules users)
     /// </summary>
     public void RequireFiles(Method method)
     {
-        if (Raft.IsWithdrawn && method is { ServesOnLearner: false, ServesAlone: false, Path: not LoginPath })
+        if (LacksFiles(method))
             throw EtcdException.NoLeader();
     }
+
+    /// <summary>What a call needs now. A member without its files is never current, so its clients move.</summary>
+    public MemberNeed NeedOf(Method method) =>
+        method.Needs != MemberNeed.None && LacksFiles(method) ? MemberNeed.Current : method.Needs;
 
     public void RequireLeader()
     {
@@ -72,4 +76,7 @@ internal sealed class MemberRules(Store store, UserRules users)
         if (status is not { Condition: MemberCondition.Current } || status.Applied.Value + 1 < needed)
             throw Failures.LearnerNotInSync();
     }
+
+    private bool LacksFiles(Method method) =>
+        Raft.IsWithdrawn && method is { ServesOnLearner: false, ServesAlone: false, Path: not LoginPath };
 }

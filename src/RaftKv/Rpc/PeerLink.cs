@@ -91,6 +91,10 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
         _dialer.DialNow();
     }
 
+    /// <summary>Whether the peer's host has refused the last attempt to connect, and that is not outdated.</summary>
+    public bool WasRefused(TimeSpan within) =>
+        _dialer is { IsNotListening: true, IsReady: false } && (!_dialer.IsUsable || _dialer.SinceFailure < within);
+
     /// <summary>Sends a message of a group if the peer is reachable.</summary>
     /// <param name="message">The message.</param>
     /// <param name="group">Its group.</param>

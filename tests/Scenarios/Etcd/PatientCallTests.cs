@@ -34,8 +34,7 @@ public sealed class PatientCallTests
             await cluster.StartAsync(2);
 
         Assert.Equal(getsMajority ? null : GrpcStatus.Unavailable, (await call.End)?.Status);
-        // Without a leader, the call waits only for the first election.
-        Assert.InRange((rig.Now - began).TotalMilliseconds, getsMajority ? 0 : 500, 750);
+        Assert.Equal(getsMajority, rig.Now - began < EtcdLimits.Default.RequestTimeout);
     });
 
     [Theory]

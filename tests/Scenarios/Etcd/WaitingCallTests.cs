@@ -1,6 +1,5 @@
 using Google.Protobuf;
 using RaftKv.Etcd;
-using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Rigs;
 using RaftKv.Sim.Checks.Etcd;
@@ -94,16 +93,12 @@ public sealed class WaitingCallTests
 
         cluster.Leader.Dispose();
 
-        Assert.Equal(GrpcStatus.Unavailable, (await strict.End)?.Status);
+        Assert.Equal("etcdserver: no leader", (await strict.End)?.Message);
         // The member looks once in each time-out, so its count may begin one later.
         Assert.InRange((rig.Now - began) / LabCluster.ElectionTimeout, 3, 4.1);
-        // The other members may have a leader, so a stream first moves. "No leader" would end it for good.
-        var elsewhere = EtcdException.Elsewhere().Message;
-        Assert.Equal(elsewhere, (await patient.End)?.Message);
-        var resumed = new LabCall(api, _watch, login: null, requiresLeader: true);
-        Assert.Equal("etcdserver: no leader", (await resumed.End)?.Message);
+        Assert.False(patient.End.IsCompleted);
         Assert.True(new LabCall(api, new PutRequest { Key = _key }, login: null, requiresLeader: true).End.IsCompleted);
-        Assert.Equal(elsewhere, await api.ErrorOfAsync(new PutRequest { Key = _key }));
+        Assert.Equal("etcdserver: no leader", await api.ErrorOfAsync(new PutRequest { Key = _key }));
         Assert.Contains("etcdserver: no leader", (await api.AskAsync<StatusResponse>(new StatusRequest())).Errors);
     });
 

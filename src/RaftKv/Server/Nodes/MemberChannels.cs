@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 /// No answer does not mean that a member is down: the connection may still be opening. A caller that must know asks
 /// <see cref="IsUp"/>, and then asks the member again.
 /// </remarks>
-internal sealed class MemberChannels(RaftNode node, GroupId group)
+internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembers
 {
     private const int LongRequestBytes = 4096;
     private const int ReportsPerTimeout = 4;
@@ -34,12 +34,15 @@ internal sealed class MemberChannels(RaftNode node, GroupId group)
         return raft.Followers.Any(follower => follower.Id == member && follower.AnsweredAt > heardSince);
     }
 
+    /// <inheritdoc/>
+    public bool HasRefusedConnection(NodeId member, TimeSpan within) => node.Links.HasRefusedConnection(member, within);
+
     /// <summary>Asks a member for its status.</summary>
     /// <returns><see langword="null"/> if the member does not answer in time.</returns>
     public Task<ServerStatus?> AskStatusAsync(Member member, TimeSpan timeout) =>
         AskStatusAsync(TargetOf(member), timeout);
 
-    /// <summary>Asks a server that the configuration may lack, such as the leader of a new member.</summary>
+    /// <inheritdoc/>
     public Task<ServerStatus?> AskStatusAsync(NodeId server, TimeSpan timeout) =>
         node.Find(group) is { } replica && node.Links.AddressOf(server, replica.Raft.Configuration) is { } address
             ? AskStatusAsync(address, timeout)

@@ -139,6 +139,10 @@ internal sealed class PeerLinks(
             entry.Link.Send(report);
     }
 
+    /// <inheritdoc cref="IOtherMembers.HasRefusedConnection"/>
+    public bool HasRefusedConnection(NodeId replica, TimeSpan within) =>
+        _links.Find(link => link.Server == nodeOf(replica)).Link?.WasRefused(within) == true;
+
     /// <summary>Why no message reaches a replica, or <see langword="null"/> if the connection works.</summary>
     public string? WhyUnreachable(NodeId replica)
     {

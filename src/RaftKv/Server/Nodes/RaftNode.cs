@@ -256,7 +256,7 @@ public sealed class RaftNode : IDisposable
             MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
             NodesReturn = _options.NodesReturn,
             WhyUnreachable = Links.WhyUnreachable,
-            AskStatus = new MemberChannels(this, group).AskStatusAsync,
+            Others = new MemberChannels(this, group),
             LacksDiskSpace = learner => Reports.Disk.Voters.IsTooFullForVote(group, learner),
             TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
             MayApply = entry => !isFirst || Life?.MayApply(entry) != false,

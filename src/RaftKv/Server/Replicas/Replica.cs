@@ -75,7 +75,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _commitNotice = new(_raft);
         _silence = new(_raft, platform.Time, Now);
         _stall = new(_raft);
-        Condition = new(this, _raft, new LeaderComparison(this, _raft, peers, Now), Now);
+        Condition = new(this, _raft, new(this, _raft, peers.Others, Now), new(_raft, peers.Others), Now);
         _inbox = new(platform, memory, Now, RunTurn);
         Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer) { Applied = recovered.Snapshot.Index };
         _persister.MoveWanted = Storage.PlanMove;

@@ -15,9 +15,8 @@ internal sealed record ReplicaPeers(SendToPeer Send)
     /// <summary>Says why no message reaches a peer; <see langword="null"/> if the connection works.</summary>
     public Func<NodeId, string?> WhyUnreachable { get; init; } = static _ => null;
 
-    /// <summary>Asks a peer for its status. The result is <see langword="null"/> without a timely answer.</summary>
-    public Func<NodeId, TimeSpan, Task<ServerStatus?>> AskStatus { get; init; } =
-        static (_, _) => Task.FromResult<ServerStatus?>(null);
+    /// <summary>Tells more of the other members; <see langword="null"/>: only their messages do.</summary>
+    public IOtherMembers? Others { get; init; }
 
     /// <summary>Says whether a learner's disk is too full for a vote.</summary>
     public Func<NodeId, bool> LacksDiskSpace { get; init; } = static _ => false;

@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using Xunit;
@@ -93,6 +94,18 @@ public sealed class MovedClientTests
     });
 
     [Fact]
+    public void A_member_that_has_lost_its_files_sends_its_clients_away_at_once() => SickLab.Run(async lab =>
+    {
+        var watch = await lab.OpenAsync(lab.Sick, Watch("k"));
+
+        lab.Cluster.HostOf(lab.Sick).Post(((IReplica)lab.Sick.Replica).Withdraw);
+        await lab.UntilAsync(() => watch.End.IsCompleted, 0.5);
+
+        Assert.Equal(Elsewhere, (await watch.End)?.Message);
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v")));
+    });
+
+    [Fact]
     public void A_member_that_replays_takes_no_client_from_its_start_on() => SickLab.Run(async lab =>
     {
         await lab.RestartSlowlyAsync();
@@ -172,6 +185,33 @@ public sealed class MovedClientTests
         Assert.All(await Task.WhenAll(reads), Assert.Null);
         Assert.False(watch.End.IsCompleted);
         Assert.Single(((WatchResponse)watch.Responses[^1]).Events);
+    });
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_watch_stays_while_no_member_can_have_a_leader(bool refusesConnections) => SickLab.Run(async lab =>
+    {
+        var watch = await lab.OpenAsync(lab.Sick, Watch("k"));
+        var leader = lab.Cluster.HostOf(lab.Leader);
+        var healthy = lab.Cluster.HostOf(lab.Healthy);
+
+        if (refusesConnections)
+        {
+            healthy.Crash(isPowerLoss: false);
+            healthy.Start();
+        }
+        else
+        {
+            // The other follower asks for votes, and gets no answer.
+            lab.Mute(lab.Sick);
+        }
+
+        leader.Pause();
+        await lab.SleepAsync(20);
+
+        Assert.Equal(NodeId.None, lab.Sick.Replica.Raft.Leader);
+        Assert.False(watch.End.IsCompleted);
     });
 
     [Fact]

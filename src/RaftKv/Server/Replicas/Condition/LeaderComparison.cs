@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 /// Asks the leader for its status while a follower's reads are slow. If the leader is no further, all members are
 /// equally slow, and clients would gain nothing elsewhere. All times are in ticks.
 /// </summary>
-internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, ReplicaPeers peers, Func<long> now)
+internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, IOtherMembers? others, Func<long> now)
 {
     private bool _isAsking;
     private long _askedAt;
@@ -57,7 +57,9 @@ internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, ReplicaP
 
     private async Task AskAsync(long askedAt)
     {
-        var status = await peers.AskStatus(raft.Leader, TimeSpan.FromTicks(Patience - Timeout));
+        var status = others is null
+            ? null
+            : await others.AskStatusAsync(raft.Leader, TimeSpan.FromTicks(Patience - Timeout));
         _isAsking = false;
         // An answer from before the last restart says nothing.
         if (status is not { Role: Role.Leader } || status.Term < raft.Term || askedAt != _askedAt)

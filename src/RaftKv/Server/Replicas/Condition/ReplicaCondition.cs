@@ -16,6 +16,7 @@ internal sealed class ReplicaCondition
     private readonly IReplica _replica;
     private readonly Raft _raft;
     private readonly LeaderComparison _leader;
+    private readonly LeaderlessVoters _leaderless;
     private readonly Func<long> _now;
     private readonly long _startedAt;
 
@@ -28,17 +29,21 @@ internal sealed class ReplicaCondition
     /// <summary>Since when the replica has to show that it keeps up; <see langword="null"/>: it need not.</summary>
     private long? _doubtSince;
     private bool _isBehind = true;
+    private bool _isOutage;
     private bool _hasAnnouncedServing;
     private LogIndex _leadersCommit;
 
     /// <summary>An entry that was known to be committed at a time, until the replica has applied it.</summary>
     private (LogIndex Index, long At) _awaited;
 
-    public ReplicaCondition(IReplica replica, Raft raft, LeaderComparison leader, Func<long> now)
+    public ReplicaCondition(
+        IReplica replica, Raft raft, LeaderComparison leader, LeaderlessVoters leaderless, Func<long> now)
     {
         _replica = replica;
         _raft = raft;
         _leader = leader;
+        _leaderless = leaderless;
+        _isOutage = raft.IsOnlyVoter;
         _now = now;
         _startedAt = now();
         _testedAt = _startedAt - Timeout;
@@ -57,8 +62,8 @@ internal sealed class ReplicaCondition
 
     public bool IsCurrent => Report.Condition == MemberCondition.Current;
 
-    /// <summary>Whether clients should stay. Those of the only voter have nowhere else to go.</summary>
-    public bool Serves => IsCurrent || _raft is { IsOnlyVoter: true, IsWithdrawn: false };
+    /// <summary>Whether clients should stay. While no member can have a leader, none would do better.</summary>
+    public bool Serves => IsCurrent || _isOutage;
 
     /// <summary>Whether the replica has passed a test since its start. Until then, its state may have any age.</summary>
     public bool HasServed { get; private set; }
@@ -99,6 +104,8 @@ internal sealed class ReplicaCondition
     {
         if (message.Kind == MessageKind.AppendEntries && message.Term >= _raft.Term)
             _leadersCommit = message.AppendEntries.Commit;
+        else if (message.Kind is MessageKind.PreVote or MessageKind.RequestVote)
+            _leaderless.Note(message, _now());
     }
 
     public void TurnEnded(long now)
@@ -106,6 +113,7 @@ internal sealed class ReplicaCondition
         if (_offeredRead is { } read)
             BeginTest(read, now);
         JudgeTest(now);
+        _isOutage = _leaderless.RuleOutLeader(now);
         if (!_raft.ExpectsChanges)
             Doubt(now);
         if (_doubtSince is not null)
@@ -152,6 +160,9 @@ internal sealed class ReplicaCondition
             _isBehind = false;
         }
 
+        // An outage of all members does not count against this one.
+        if (_isOutage && !_isBehind)
+            _doubtSince = now;
         // A withdrawn replica gets no further turns by a timer.
         _isBehind |= now - _doubtSince >= Patience || _raft.IsWithdrawn;
         _leader.AskIfDue(now);
