@@ -102,20 +102,25 @@ public sealed class ClassTimeTests
     });
 
     [Fact]
-    public void A_waiter_leaves_a_server_that_has_fallen_behind() => ClassLab.Run<Alarms>(async lab =>
-    {
-        await lab.Cluster.Leader.Replica.TransferAsync(new(2));
-        await lab.Cluster.SettleAsync();
-        await using var clerk = lab.Cluster.NewClerk();
-        var waiter = new ReplicatedClient<Alarms>(clerk).WaitUntilAsync(a => a.HasRung());
-        await lab.Rig.SleepAsync(TimeSpan.FromSeconds(1));
-        Assert.Equal(1, lab.Server(1).Class!.Waiters.Count);
+    public void A_waiter_leaves_a_server_that_has_fallen_behind() => ClassLab.Run<Alarms>(
+        async lab =>
+        {
+            var leader = lab.Cluster.Leader;
+            await LabCluster.OnAsync(leader, () => leader.Replica.TransferAsync(new(2)));
+            await lab.Cluster.SettleAsync();
+            await using var clerk = lab.Cluster.NewClerk();
+            var waiter = new ReplicatedClient<Alarms>(clerk).WaitUntilAsync(a => a.HasRung());
+            await lab.Rig.SleepAsync(TimeSpan.FromSeconds(1));
+            var sick = lab.Server(1);
+            Assert.Equal(1, sick.Class!.Waiters.Count);
 
-        lab.Server(1).Replica.Applier.MayApply = _ => false;
-        await lab.Client<Alarms>().CallAsync(a => a.Set(DateTimeOffset.MinValue, false));
+            sick.Replica.Applier.MayApply = _ => false;
+            await lab.Client<Alarms>().CallAsync(a => a.Set(DateTimeOffset.MinValue, false));
 
-        await lab.Rig.UntilAsync(() => waiter.IsCompletedSuccessfully, LabCluster.ElectionTimeout * 5);
-    });
+            var timeout = sick.Replica.Raft.Options.ElectionTimeout;
+            await lab.Rig.UntilAsync(() => waiter.IsCompletedSuccessfully, timeout * 5);
+        },
+        hasOwnHosts: true);
 
     [Fact]
     public void A_watch_gives_each_lasting_result_once_and_can_be_canceled() => ClassLab.Run<Alarms>(async lab =>

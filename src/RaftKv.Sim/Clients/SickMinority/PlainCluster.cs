@@ -31,7 +31,7 @@ internal sealed class PlainCluster : IEtcdPorts
     {
         _world = world;
         _ports = new Port?[members];
-        Machines = [.. Enumerable.Range(1, members).Select(id => new Machine(world, $"last{id}", id, OptionsOf))];
+        Machines = [.. Enumerable.Range(1, members).Select(id => new Machine(world, $"last-n{id}", id, OptionsOf))];
         Hosts = [.. Machines.Select(machine => machine.Host)];
         ClientHost = world.AddNode("last-clients", _ => { });
     }

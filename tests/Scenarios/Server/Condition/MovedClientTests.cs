@@ -203,8 +203,8 @@ public sealed class MovedClientTests
         }
         else
         {
-            // The other follower asks for votes, and gets no answer.
-            lab.Mute(lab.Sick);
+            // The other follower asks for a vote that this one cannot store.
+            lab.HangDisk(lab.Sick);
         }
 
         leader.Pause();

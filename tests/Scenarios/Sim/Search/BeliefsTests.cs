@@ -20,7 +20,7 @@ public sealed class BeliefsTests
     public BeliefsTests()
     {
         var settings = CoreSettings.Default with { LeaseTakers = CoreSettings.AllServers };
-        _cluster = new CoreCluster(settings, new Decisions(1), new());
+        _cluster = new CoreCluster(settings, new Decisions(1), new(), new());
         _cluster.Plan(new Deviation(ElectedAt, DeviationKind.Isolate, _leader.Value, For: 1000));
         RunUntil(ElectedAt);
         Assert.True(Server(_leader).HoldsLease);
