@@ -14,6 +14,9 @@ public static partial class Checker
     // one.
     private const long FirstTurnSteps = 1 << 12;
 
+    // The limit for the second look at the states of a model that has found a history illegal.
+    private const long GuardedSteps = 1 << 17;
+
     // The memory that a data type needs for an operation, about.
     private const long DecisionBytes = 512;
 
@@ -22,7 +25,9 @@ public static partial class Checker
     /// <param name="history">The operations, in any order.</param>
     /// <param name="budget">Limits for the check.</param>
     /// <returns>The verdict. It is <see cref="Verdict.Unknown"/> only if <paramref name="budget"/> ran out.</returns>
-    /// <exception cref="ArgumentException">The budget has a time but no clock.</exception>
+    /// <exception cref="ArgumentException">
+    /// The budget has a time but no clock, or the model cannot judge the history. The message names the remedy.
+    /// </exception>
     public static CheckResult Check<TState, TInput, TOutput>(
         IModel<TState, TInput, TOutput> model,
         IReadOnlyList<Operation<TInput, TOutput>> history,
@@ -33,13 +38,13 @@ public static partial class Checker
         ArgumentNullException.ThrowIfNull(history);
         var meter = new BudgetMeter(budget);
         var proved = new ProvedPrefix();
-        var verdict = Decide(model, AsArray(history), meter, proved: proved);
+        var verdict = DecideGuarded(model, AsArray(history), meter, proved: proved);
         return new CheckResult(verdict, verdict == Verdict.Unknown ? proved.Until : null, meter.Steps);
     }
 
     /// <summary>
-    /// Explains why a history is illegal, with a few operations that contradict each other whatever the other
-    /// operations did.
+    /// Explains why a history is illegal: with the first answer that no order explains, and with the operations that
+    /// contradict each other whatever the others did.
     /// </summary>
     /// <param name="model">The sequential specification.</param>
     /// <param name="history">The operations, in any order.</param>
@@ -48,7 +53,9 @@ public static partial class Checker
     /// </param>
     /// <param name="printTime">Prints a time in the sentence; null: as a whole number.</param>
     /// <returns>The explanation; null if the history was not found to be illegal within the budget.</returns>
-    /// <exception cref="ArgumentException">The budget has a time but no clock.</exception>
+    /// <exception cref="ArgumentException">
+    /// The budget has a time but no clock, or the model cannot judge the history. The message names the remedy.
+    /// </exception>
     public static Explanation? Explain<TState, TInput, TOutput>(
         IModel<TState, TInput, TOutput> model,
         IReadOnlyList<Operation<TInput, TOutput>> history,
@@ -59,7 +66,7 @@ public static partial class Checker
         ArgumentNullException.ThrowIfNull(model);
         ArgumentNullException.ThrowIfNull(history);
         var meter = new BudgetMeter(budget);
-        return new CoreFinder<TState, TInput, TOutput>(model, AsArray(history), meter).Explain(printTime);
+        return new Explainer<TState, TInput, TOutput>(model, AsArray(history), meter).Explain(printTime);
     }
 
     /// <summary>
@@ -85,7 +92,7 @@ public static partial class Checker
         var operations = AsArray(history);
         var orders = new List<IEnumerable<int>>();
         var meter = new BudgetMeter(budget);
-        return Decide(model, operations, meter, orders) == Verdict.Linearizable
+        return DecideGuarded(model, operations, meter, orders) == Verdict.Linearizable
             ? PartOrders.Merge(operations, orders)
             : null;
     }
@@ -106,12 +113,49 @@ public static partial class Checker
         ArgumentNullException.ThrowIfNull(model);
         ArgumentNullException.ThrowIfNull(history);
         var meter = new BudgetMeter(budget);
-        return new CoreFinder<TState, TInput, TOutput>(model, AsArray(history), meter).FirstImpossibleReturn();
+        return new PrefixSearch<TState, TInput, TOutput>(model, AsArray(history), meter).Find()?.End;
     }
 
     private static Operation<TInput, TOutput>[] AsArray<TInput, TOutput>(
         IReadOnlyList<Operation<TInput, TOutput>> history) =>
         history as Operation<TInput, TOutput>[] ?? [.. history];
+
+    /// <summary>Decides a history that a user has given, and refuses a model that cannot judge it.</summary>
+    /// <exception cref="ArgumentException">The model cannot judge the history.</exception>
+    internal static Verdict DecideGuarded<TState, TInput, TOutput>(
+        IModel<TState, TInput, TOutput> model,
+        Operation<TInput, TOutput>[] history,
+        BudgetMeter meter,
+        List<IEnumerable<int>>? orders = null,
+        ProvedPrefix? proved = null,
+        Refutation? refuted = null)
+        where TInput : notnull
+    {
+        OperationOrigins.RequireOwn(model, history);
+        var guard = StateGuard.For<TState>(model, StateGuard.UsualEffort);
+        if (guard is not null)
+            refuted ??= new Refutation();
+        var verdict = Decide(model, history, meter, orders, proved, refuted, guard);
+        if (verdict == Verdict.Unknown)
+            guard?.RequireEquality();
+        if (verdict == Verdict.Illegal && guard is { HasSeenAll: false })
+        {
+            var part = Array.ConvertAll(refuted!.Part.Source, index => history[index]);
+            Decide(model, part, meter.Share(GuardedSteps), guard: StateGuard.For<TState>(model, StateGuard.HighEffort));
+        }
+
+        return verdict;
+    }
+
+    /// <summary>Decides a variation of a history whose model has passed <see cref="DecideGuarded"/>.</summary>
+    internal static Verdict DecideAgain<TState, TInput, TOutput>(
+        IModel<TState, TInput, TOutput> model,
+        Operation<TInput, TOutput>[] history,
+        BudgetMeter meter,
+        List<IEnumerable<int>>? orders = null,
+        Refutation? refuted = null)
+        where TInput : notnull =>
+        Decide(model, history, meter, orders, refuted: refuted, guard: StateGuard.For<TState>(model, effort: 0));
 
     /// <param name="model">The sequential specification.</param>
     /// <param name="history">The operations.</param>
@@ -119,13 +163,15 @@ public static partial class Checker
     /// <param name="orders">Receives the order of each part; may be null.</param>
     /// <param name="proved">Receives the time up to which an undecided history is proved; may be null.</param>
     /// <param name="refuted">Receives the reason why the history is illegal; may be null.</param>
+    /// <param name="guard">Watches the model's states; may be null.</param>
     internal static Verdict Decide<TState, TInput, TOutput>(
         IModel<TState, TInput, TOutput> model,
         Operation<TInput, TOutput>[] history,
         BudgetMeter meter,
         List<IEnumerable<int>>? orders = null,
         ProvedPrefix? proved = null,
-        Refutation? refuted = null)
+        Refutation? refuted = null,
+        StateGuard? guard = null)
         where TInput : notnull
     {
         var left = new List<(Part Part, ValueOrder? Values)>();
@@ -178,7 +224,7 @@ public static partial class Checker
         }
 
         CombinedSearch Search(Part part, CombinedSearch? simpler) =>
-            new(part, new StateSpace<TState, TInput, TOutput>(model, history, part, meter), meter, simpler);
+            new(part, new StateSpace<TState, TInput, TOutput>(model, history, part, meter, guard), meter, simpler);
 
         for (var turn = FirstTurnSteps; undecided.Count > 0; turn *= 2)
         {

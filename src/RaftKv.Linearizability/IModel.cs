@@ -2,7 +2,7 @@ namespace RaftKv.Linearizability;
 
 /// <summary>
 /// A sequential specification: the answers and the state of an object whose operations run one at a time.
-/// Implementations must be pure, and states immutable.
+/// A step must leave the state that it is given as it is. The checker refuses a model if it notices such a change.
 /// </summary>
 /// <typeparam name="TState">The object's state.</typeparam>
 /// <typeparam name="TInput">A request. Equal inputs are treated as the same request.</typeparam>
@@ -34,7 +34,10 @@ public partial interface IModel<TState, TInput, TOutput>
     string Describe(TInput input, Outcome<TOutput> outcome) =>
         outcome.IsKnown ? $"{input} = {outcome.Value}" : $"{input}";
 
-    /// <summary>The equality of states.</summary>
+    /// <summary>
+    /// The equality of states. Arrays and the collections of .NET need none, but a class or a record that contains them
+    /// does.
+    /// </summary>
     IEqualityComparer<TState> States => EqualityComparer<TState>.Default;
 
     /// <summary>

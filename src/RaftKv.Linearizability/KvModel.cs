@@ -123,8 +123,18 @@ public sealed partial class KvModel(string? initial = null)
     /// <inheritdoc/>
     public string Describe(KvInput input, Outcome<KvOutput> outcome) =>
         IsMutex && input.Kind == KvKind.CompareAndSwap
-            ? $"{(input.Value is null ? "released" : "acquired")} {input.Key}"
+            ? DescribeLock(input, hasFailed: outcome is { IsKnown: true, Value.Succeeded: false })
             : DataType?.Describe(input, outcome) ?? KvWords.Describe(input, outcome);
+
+    private static string DescribeLock(KvInput input, bool hasFailed) => input.Value is null
+        ? $"{(hasFailed ? "could not release" : "released")} {input.Key}"
+        : $"{(hasFailed ? "could not acquire" : "acquired")} {input.Key}";
+
+    /// <summary>
+    /// For a model of the public classes such as <see cref="QueueModel"/>: that class, and whether it can have made an
+    /// operation.
+    /// </summary>
+    internal (string Class, Func<Operation<KvInput, KvOutput>, bool> CanHaveMade)? Origin { get; init; }
 
     /// <summary>Whether each key is a lock, which a compare-and-swap acquires or releases.</summary>
     internal bool IsMutex { get; init; }

@@ -12,3 +12,15 @@ public enum Verdict
     /// <summary>No order of the operations explains every answer.</summary>
     Illegal,
 }
+
+/// <summary>The words for verdicts.</summary>
+internal static class VerdictNames
+{
+    /// <summary>The name of a verdict in output, on pages and in tables of expected verdicts.</summary>
+    public static string Name(this Verdict verdict) => verdict switch
+    {
+        Verdict.Linearizable => "linearizable",
+        Verdict.Illegal => "illegal",
+        _ => "undecided",
+    };
+}

@@ -12,6 +12,8 @@ internal sealed class AppendList : DataType
 {
     private const int None = -1;
 
+    public override bool KeepsElements => true;
+
     public override bool Step(KvModelState state, KvInput input, Outcome<KvOutput> outcome, out KvModelState next)
     {
         var actual = KvModel.Apply(state, input, out next);

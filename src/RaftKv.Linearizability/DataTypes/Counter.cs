@@ -20,6 +20,9 @@ internal sealed class Counter(string? initial) : DataType
         return input.Kind != KvKind.Get || !outcome.IsKnown || Number(initial) + sum == Number(outcome.Value.Value);
     }
 
+    public override KvOutput Answer(KvModelState state, KvInput input) =>
+        KvOutput.Read((Number(initial) + Number(state[input.Key])).ToString(CultureInfo.InvariantCulture));
+
     public override string Describe(KvInput input, Outcome<KvOutput> outcome)
     {
         var isAlone = input.Key == Workloads.Counter;

@@ -16,6 +16,12 @@ internal abstract class DataType
     /// <param name="part">The part.</param>
     public abstract Decision Decide(Operation<KvInput, KvOutput>[] operations, Part part);
 
+    /// <summary>The answer of a request in a state, for explanations.</summary>
+    public virtual KvOutput Answer(KvModelState state, KvInput input) => KvModel.Apply(state, input, out _);
+
+    /// <summary>Whether each append adds an element, which every later read shows.</summary>
+    public virtual bool KeepsElements => false;
+
     /// <summary>A remark for the sentence about a core, if long values hide the cause; otherwise null.</summary>
     /// <param name="core">The core, in the order of the calls.</param>
     /// <param name="operations">All operations of the part.</param>

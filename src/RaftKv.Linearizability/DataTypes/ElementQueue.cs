@@ -28,6 +28,9 @@ internal sealed class ElementQueue(string model) : DataType
         return isPossible;
     }
 
+    public override KvOutput Answer(KvModelState state, KvInput input) =>
+        KvOutput.Read(Elements.In(state[input.Key]).FirstOrDefault());
+
     public override string Describe(KvInput input, Outcome<KvOutput> outcome)
     {
         var isAlone = Workloads.IsQueue(input.Key);

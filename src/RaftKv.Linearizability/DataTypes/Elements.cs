@@ -8,6 +8,16 @@ internal static class Elements
 
     public static string Of(string element) => element + End;
 
+    /// <summary>An element with any text. Different texts stay different.</summary>
+    public static string OfText(string element)
+    {
+        ArgumentNullException.ThrowIfNull(element);
+        var escaped = element.Replace(@"\", @"\\", StringComparison.Ordinal);
+        return Of(escaped.Replace($"{End}", @"\n", StringComparison.Ordinal));
+    }
+
+    public static bool IsOne(string? elements) => elements is [.., End] && Count(elements) == 1;
+
     public static int Count(string? elements) => elements.AsSpan().Count(End);
 
     /// <summary>The elements, each with its line break.</summary>

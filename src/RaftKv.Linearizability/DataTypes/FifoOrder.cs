@@ -8,32 +8,44 @@ namespace RaftKv.Linearizability.DataTypes;
 /// enqueues, and learn only at their dequeues which was right. This pass looks ahead at the dequeues instead. It lets
 /// each enqueue take effect as late as possible, and each dequeue as early as possible.
 /// </summary>
+/// <remarks>
+/// An <i>orphan</i> is an element whose enqueue has returned, and that no answer shows. Only a <i>taker</i> can remove
+/// it: a dequeue of unknown outcome. When n orphans have entered, one of them stays until the nth taker is called. So
+/// the pass enqueues an element only when every order has done so, and dequeues it no later than any order can. If the
+/// pass fails, there is no order.
+/// </remarks>
 internal sealed class FifoOrder(Operation<KvInput, KvOutput>[] operations, Part part)
 {
-    private readonly Dictionary<string, int> _enqueues = [];
-    private readonly Dictionary<string, int> _dequeues = [];
-    private readonly Queue<string> _queue = new();
+    private const int None = -1;
+
+    // For an enqueue, the dequeue that shows its element, and the reverse.
+    private readonly int[] _partners = new int[operations.Length];
+    private readonly bool[] _isOpen = new bool[operations.Length];
     private readonly List<int> _order = [];
 
-    // The operations that were called, and have neither taken effect nor returned.
-    private readonly SortedSet<int> _open = [];
+    // The enqueues of the elements in the queue.
+    private readonly Queue<int> _queue = new();
+    private int _queuedOrphans;
+
+    // These three hold called operations. One that has taken effect or returned since then is skipped.
+    private readonly PriorityQueue<int, int> _enqueuesByLastExit = new();
+    private readonly PriorityQueue<int, int> _takersByReturn = new();
+    private readonly List<int> _findingNothing = [];
+
+    private readonly List<int> _takers = [];
+    private int _calledTakers;
+    private int _openTakers;
 
     /// <summary>Finds an order or a contradiction. If it finds neither, the searches decide.</summary>
     public Decision Decide()
     {
-        foreach (var (index, operation) in operations.Index())
-        {
-            if (operation.Input.Value is { } enqueued && !_enqueues.TryAdd(enqueued, index))
-                return default;
-            if (operation.Outcome.Value.Value is { } dequeued && !_dequeues.TryAdd(dequeued, index))
-                return default;
-        }
-
+        if (!TryMatchElements())
+            return default;
         foreach (var at in part.Events)
         {
             if (at >= 0)
-                _open.Add(at);
-            else if (_open.Contains(~at) && !TryFinish(~at))
+                Begin(at);
+            else if (_isOpen[~at] && !TryFinish(~at))
                 return Refute(~at);
             DequeueWhatIsPossible();
         }
@@ -41,92 +53,158 @@ internal sealed class FifoOrder(Operation<KvInput, KvOutput>[] operations, Part 
         return new(Verdict.Linearizable, _order);
     }
 
+    /// <summary>Finds the partners and the takers. Returns false if an element is not unique.</summary>
+    private bool TryMatchElements()
+    {
+        Array.Fill(_partners, None);
+        var enqueues = new Dictionary<string, int>();
+        foreach (var (index, operation) in operations.Index())
+        {
+            if (operation.Input.Value is { } enqueued && !enqueues.TryAdd(enqueued, index))
+                return false;
+            if (IsTaker(index))
+                _takers.Add(index);
+        }
+
+        foreach (var (index, operation) in operations.Index())
+        {
+            if (operation.Outcome.Value.Value is not { } dequeued)
+                continue;
+            if (!enqueues.TryGetValue(dequeued, out var enqueue) || _partners[enqueue] != None)
+                return false;
+            (_partners[enqueue], _partners[index]) = (index, enqueue);
+        }
+
+        return true;
+    }
+
+    private void Begin(int index)
+    {
+        _isOpen[index] = true;
+        if (IsTaker(index))
+        {
+            _takersByReturn.Enqueue(index, part.ReturnAt[index]);
+            _calledTakers++;
+            _openTakers++;
+        }
+        else if (IsEnqueue(index) && _partners[index] != None)
+        {
+            _enqueuesByLastExit.Enqueue(index, part.ReturnAt[_partners[index]]);
+        }
+        else if (!IsEnqueue(index) && _partners[index] == None)
+        {
+            _findingNothing.Add(index);
+        }
+    }
+
     /// <summary>Lets an operation take effect at its return. One of unknown outcome may do nothing instead.</summary>
     private bool TryFinish(int index)
     {
-        var operation = operations[index];
-        if (operation.Input.Value is { } element && (operation.Outcome.IsKnown || _dequeues.ContainsKey(element)))
+        var partner = _partners[index];
+        if (IsEnqueue(index) && (partner != None || !part.IsUnknown(index)))
         {
-            var leavesFrom = DequeueOf(element) is { } dequeue ? part.CallAt[dequeue] : int.MaxValue;
-            foreach (var earlier in _open.Where(other => LeavesBy(other) < leavesFrom).OrderBy(LeavesBy).ToList())
-                Enqueue(earlier);
-            if (_open.Contains(index))
-                Enqueue(index);
+            // Elements that must leave before this one can are ahead of it.
+            var firstExit = partner != None ? part.CallAt[partner] : FirstExitOfNextOrphan();
+            while (_enqueuesByLastExit.TryPeek(out _, out var lastExit) && lastExit < firstExit)
+                EnqueueIfOpen(_enqueuesByLastExit.Dequeue());
+            EnqueueIfOpen(index);
         }
-        else if (operation.Outcome.Value.Value is { } found && _enqueues.TryGetValue(found, out var enqueue))
+        else if (partner != None)
         {
-            if (_open.Contains(enqueue))
-                Enqueue(enqueue);
+            EnqueueIfOpen(partner);
             DequeueWhatIsPossible();
         }
 
-        var hadNoEffect = _open.Remove(index);
-        return !hadNoEffect || !operation.Outcome.IsKnown;
+        if (!_isOpen[index])
+            return true;
+        Close(index);
+        return part.IsUnknown(index);
+    }
+
+    /// <summary>The call of the taker that is left for one more orphan, unless it is open already.</summary>
+    private int FirstExitOfNextOrphan()
+    {
+        if (_openTakers > _queuedOrphans)
+            return 0;
+        var taker = _calledTakers + _queuedOrphans - _openTakers;
+        return taker < _takers.Count ? part.CallAt[_takers[taker]] : int.MaxValue;
     }
 
     private void DequeueWhatIsPossible()
     {
         while (_queue.TryPeek(out var head))
         {
-            var dequeue = DequeueOf(head)
-                ?? _open.Where(IsUnknownDequeue).Cast<int?>().MinBy(index => part.ReturnAt[index!.Value]);
-            if (dequeue is not { } next || !_open.Contains(next))
+            var dequeue = _partners[head] != None ? _partners[head] : TakerThatReturnsFirst();
+            if (dequeue == None || !_isOpen[dequeue])
                 return;
-            TakeEffect(next);
+            TakeEffect(dequeue);
             _queue.Dequeue();
+            _queuedOrphans -= _partners[head] == None ? 1 : 0;
         }
 
-        foreach (var index in _open.Where(FoundNothing).ToList())
+        foreach (var index in _findingNothing)
             TakeEffect(index);
+        _findingNothing.Clear();
     }
 
-    /// <summary>
-    /// Refutes a dequeue if elements that were certainly ahead of its answer cannot have left before it returned.
-    /// </summary>
+    private int TakerThatReturnsFirst()
+    {
+        while (_takersByReturn.TryPeek(out var taker, out _))
+        {
+            if (_isOpen[taker])
+                return taker;
+            _takersByReturn.Dequeue();
+        }
+
+        return None;
+    }
+
+    /// <summary>Names the elements that were ahead of a dequeue's answer, and cannot have left in time.</summary>
     private Decision Refute(int dequeue)
     {
         // A dequeue that found nothing has no enqueue. All elements from before its own call are ahead.
-        var found = operations[dequeue].Outcome.Value.Value;
-        var own = found is null ? dequeue : _enqueues[found];
+        var own = _partners[dequeue] != None ? _partners[dequeue] : dequeue;
         var end = part.ReturnAt[dequeue];
-        var all = Enumerable.Range(0, operations.Length);
-        var takers = all.Count(index => IsUnknownDequeue(index) && part.CallAt[index] < end);
-        var untaken = new List<int>();
-        foreach (var (element, enqueue) in _enqueues)
+        var takers = _takers.Count(taker => part.CallAt[taker] < end);
+        var orphans = new List<int>();
+        for (var enqueue = 0; enqueue < operations.Length; enqueue++)
         {
-            if (part.IsUnknown(enqueue) || part.ReturnAt[enqueue] > part.CallAt[own])
+            if (!IsEnqueue(enqueue) || part.IsUnknown(enqueue) || part.ReturnAt[enqueue] > part.CallAt[own])
                 continue;
-            if (DequeueOf(element) is not { } other)
-                untaken.Add(enqueue);
-            else if (part.CallAt[other] > end)
-                return Decision.Illegal(enqueue, own, dequeue, other);
+            if (_partners[enqueue] == None)
+                orphans.Add(enqueue);
+            else if (part.CallAt[_partners[enqueue]] > end)
+                return Decision.Illegal(enqueue, own, dequeue, _partners[enqueue]);
         }
 
-        return untaken.Count > takers ? Decision.Illegal([own, dequeue, .. untaken.Take(takers + 1)]) : default;
+        if (orphans.Count > takers)
+            return Decision.Illegal([own, dequeue, .. orphans.Take(takers + 1)]);
+        // The argument of the pass needs takers that may act however late. Explanations also try others.
+        return part.HasForgotten ? default : Decision.Illegal(own, dequeue);
     }
 
-    private int? DequeueOf(string element) => _dequeues.TryGetValue(element, out var index) ? index : null;
+    private bool IsEnqueue(int index) => operations[index].Input.Kind == KvKind.Append;
 
-    /// <summary>For an enqueue, the return of its element's dequeue; the maximum if there is none.</summary>
-    private int LeavesBy(int index) => operations[index].Input.Value is { } element && DequeueOf(element) is { } dequeue
-        ? part.ReturnAt[dequeue]
-        : int.MaxValue;
+    private bool IsTaker(int index) => !IsEnqueue(index) && part.IsUnknown(index);
 
-    private bool IsUnknownDequeue(int index) =>
-        operations[index] is { Input.Kind: KvKind.Delete, Outcome.IsKnown: false };
-
-    private bool FoundNothing(int index) =>
-        operations[index] is { Input.Kind: KvKind.Delete, Outcome: { IsKnown: true, Value.Value: null } };
-
-    private void Enqueue(int index)
+    private void EnqueueIfOpen(int index)
     {
+        if (!_isOpen[index])
+            return;
         TakeEffect(index);
-        _queue.Enqueue(operations[index].Input.Value!);
+        _queue.Enqueue(index);
+        _queuedOrphans += _partners[index] == None ? 1 : 0;
     }
 
     private void TakeEffect(int index)
     {
-        _open.Remove(index);
+        Close(index);
         _order.Add(index);
+    }
+
+    private void Close(int index)
+    {
+        _isOpen[index] = false;
+        _openTakers -= IsTaker(index) ? 1 : 0;
     }
 }

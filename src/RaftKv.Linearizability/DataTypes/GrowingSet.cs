@@ -9,6 +9,8 @@ internal sealed class GrowingSet : DataType
 {
     private const int None = -1;
 
+    public override bool KeepsElements => true;
+
     public override bool Step(KvModelState state, KvInput input, Outcome<KvOutput> outcome, out KvModelState next)
     {
         var (elements, element) = (state[input.Key], input.Value);

@@ -30,6 +30,14 @@ internal sealed class VersionedRegister(string? initial) : DataType
         return (Version(outcome) ?? version) == version && (Found(outcome) ?? value) == value;
     }
 
+    public override KvOutput Answer(KvModelState state, KvInput input)
+    {
+        Step(state, input, default, out var next);
+        var version = next["#" + input.Key];
+        var value = version is null ? initial : next["=" + input.Key];
+        return Answer(version ?? "0", input.Kind == KvKind.Get ? value : null);
+    }
+
     public override string Describe(KvInput input, Outcome<KvOutput> outcome) => input.Kind switch
     {
         KvKind.Get => outcome.IsKnown ? $"read {Found(outcome) ?? "nil"}" : "read",

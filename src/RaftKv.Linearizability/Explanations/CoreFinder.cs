@@ -1,16 +1,25 @@
-using System.Globalization;
 using RaftKv.Linearizability.Models;
 using RaftKv.Linearizability.Search;
 
 namespace RaftKv.Linearizability.Explanations;
 
+/// <summary>Operations that contradict each other.</summary>
+/// <param name="Indexes">See <see cref="Explanation.Core"/>.</param>
+/// <param name="IsMinimal">See <see cref="Explanation.IsMinimal"/>.</param>
+/// <param name="Part">All operations of the illegal part, in the order of their calls.</param>
+/// <param name="FailedWrite">A write that was reported as failed, and would explain the core.</param>
+internal sealed record Core<TInput, TOutput>(
+    int[] Indexes, bool IsMinimal, Operation<TInput, TOutput>[] Part, Operation<TInput, TOutput>? FailedWrite);
+
 /// <summary>
-/// Explains an illegal history by its core, a few operations that contradict each other
-/// (<see cref="Explanation.Core"/>). It starts with the evidence of the check, and removes operations as long as the
-/// rest still contradict each other.
+/// Finds a core in an illegal prefix of a history. It starts with the evidence of the check, and removes operations as
+/// long as the rest still contradict each other.
 /// </summary>
 internal sealed class CoreFinder<TState, TInput, TOutput>(
-    IModel<TState, TInput, TOutput> model, Operation<TInput, TOutput>[] history, BudgetMeter meter)
+    IModel<TState, TInput, TOutput> model,
+    Operation<TInput, TOutput>[] history,
+    IllegalPrefix<TInput, TOutput> prefix,
+    BudgetMeter meter)
     where TInput : notnull
 {
     // The limit for one attempt to leave out operations. If it is reached, they stay in.
@@ -28,29 +37,26 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
     private bool _isMinimal = true;
 
     // The operations of the illegal part, in the order of their calls. Cores are lists of indexes into this array.
-    private Operation<TInput, TOutput>[] _operations = [];
+    // They have their later answers, too: a write that is known to have failed explains nothing.
+    private readonly Operation<TInput, TOutput>[] _operations =
+        Array.ConvertAll(prefix.Refuted.Part.Source, operation => history[prefix.Source[operation]]);
 
-    /// <summary>Explains the history. Returns null if it was not found to be illegal.</summary>
-    public Explanation? Explain(Func<long, string>? printTime)
+    private Refutation Refuted => prefix.Refuted;
+
+    public Core<TInput, TOutput> Find()
     {
-        var refuted = new Refutation();
-        if (Checker.Decide(model, history, meter, refuted: refuted) != Verdict.Illegal)
-            return null;
-        _operations = Array.ConvertAll(refuted.Part.Source, index => history[index]);
-        var core = FirstCore(refuted).FindAll(operation => _operations[operation].Outcome.IsKnown);
+        var core = FirstCore();
 
         // Failed attempts before this one do not count, because the core is known.
         _isMinimal = true;
         core = Shrink(core);
         core.Sort();
-        var sentence = new Sentence<TState, TInput, TOutput>(model, printTime ?? Print);
         Operation<TInput, TOutput>[] operations = [.. core.Select(operation => _operations[operation])];
-        return new Explanation(
-            [.. core.Select(operation => refuted.Part.Source[operation])],
+        return new(
+            [.. core.Select(operation => prefix.Source[Refuted.Part.Source[operation]])],
             _isMinimal,
-            FailedWriteBehind(core, operations) is { } write
-                ? sentence.OfFailedWrite(operations, write)
-                : sentence.Of(operations, _isMinimal, _operations));
+            _operations,
+            FailedWriteBehind(core, operations));
     }
 
     /// <summary>A write that was reported as failed, and with which the core is no contradiction.</summary>
@@ -58,7 +64,8 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
     {
         foreach (var write in FailedWrites.SeenBy(model, operations))
         {
-            if (Checker.Decide(model, [.. Relaxed(core), write], meter.Share(AttemptSteps)) == Verdict.Linearizable)
+            var verdict = Checker.DecideAgain(model, [.. Relaxed(core), write], meter.Share(AttemptSteps));
+            if (verdict == Verdict.Linearizable)
                 return write;
         }
 
@@ -66,49 +73,35 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
     }
 
     /// <summary>
-    /// The time of the first return that makes the history illegal; null if it was not found to be illegal.
-    /// </summary>
-    public long? FirstImpossibleReturn()
-    {
-        long? first = null;
-        foreach (var part in Splitter.Split(model, history))
-        {
-            _operations = Array.ConvertAll(part, index => history[index]);
-            if (Checker.Decide(model, _operations, meter) == Verdict.Illegal)
-                first = Math.Min(first ?? long.MaxValue, EndOfShortestIllegalPrefix());
-        }
-
-        return first;
-    }
-
-    private static string Print(long time) => time.ToString("N0", CultureInfo.InvariantCulture);
-
-    /// <summary>
     /// A core that may be larger than necessary: a stale read, the evidence of the check, or the last operations before
     /// the event that no order explains.
     /// </summary>
-    private List<int> FirstCore(Refutation refuted)
+    private List<int> FirstCore()
     {
-        if (_keyed is not null && StaleRead.Find(_keyed, history, refuted.Part) is { } stale)
+        if (_keyed is not null && StaleRead.Find(_keyed, prefix.Operations, Refuted.Part) is { } stale)
             return stale;
-        List<int> core = [.. refuted.Evidence];
+        var last = Array.IndexOf(Refuted.Part.Source, prefix.Last);
+        if (last >= 0 && MissedAppend.Acknowledged(model, _operations, last) is { } append && IsCore([append, last]))
+            return [append, last];
+        var core = Answered(Refuted.Evidence);
         for (var size = ShortestEnd; core.Count == 0 || !IsCore(core); size *= 2)
         {
             if (size >= _operations.Length)
-                return [.. Enumerable.Range(0, _operations.Length)];
-            core = LastBefore(refuted, size);
+                return Answered(Enumerable.Range(0, _operations.Length));
+            core = Answered(LastBeforeRefutation(size));
         }
 
         return core;
     }
 
+    private List<int> Answered(IEnumerable<int> operations) =>
+        [.. operations.Where(operation => !Refuted.Part.IsUnknown(operation))];
+
     /// <summary>The last operations that were called before the event that no order explains.</summary>
-    private static List<int> LastBefore(Refutation refuted, int size)
+    private IEnumerable<int> LastBeforeRefutation(int size)
     {
-        var end = refuted.At ?? refuted.Part.Events.Length;
-        return [.. Enumerable.Range(0, refuted.Part.Count)
-            .Where(operation => refuted.Part.CallAt[operation] <= end)
-            .TakeLast(size)];
+        var end = Refuted.At ?? Refuted.Part.Events.Length;
+        return Enumerable.Range(0, Refuted.Part.Count).Where(each => Refuted.Part.CallAt[each] <= end).TakeLast(size);
     }
 
     /// <summary>Whether some operations are a core; also false if the attempt takes too many steps.</summary>
@@ -142,28 +135,6 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
 
         return relaxed;
     }
-
-    /// <summary>The last return of the shortest prefix that is illegal.</summary>
-    private long EndOfShortestIllegalPrefix()
-    {
-        var returns = _operations.Where(one => one.Outcome.IsKnown).Select(one => one.Return).Order().ToArray();
-        int low = 0, high = returns.Length - 1;
-        while (low < high)
-        {
-            var middle = (low + high) / 2;
-            if (IsIllegal(Until(returns[middle])))
-                high = middle;
-            else
-                low = middle + 1;
-        }
-
-        return returns[high];
-    }
-
-    private List<Operation<TInput, TOutput>> Until(long end) =>
-        [.. _operations.Where(operation => operation.Call <= end).Select(operation => operation.Return <= end
-            ? operation
-            : new(operation.Client, operation.Input, operation.Call))];
 
     /// <summary>
     /// Leaves out operations that the core does not need. Reads go first: a core of writes and one read is the easiest
@@ -225,7 +196,7 @@ internal sealed class CoreFinder<TState, TInput, TOutput>(
         if (_stepsLeft <= 0 || meter.IsExhausted)
             return _isMinimal = false;
         var attempt = meter.Share(Math.Min(AttemptSteps, _stepsLeft));
-        var verdict = Checker.Decide(model, [.. operations], attempt);
+        var verdict = Checker.DecideAgain(model, [.. operations], attempt);
         _isMinimal &= verdict != Verdict.Unknown;
         meter.Spend(attempt.Steps + operations.Count);
         _stepsLeft -= attempt.Steps + operations.Count;

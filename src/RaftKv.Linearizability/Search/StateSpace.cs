@@ -56,7 +56,11 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
     // Memory for an entry of <c>_lost</c>.
     private const int LostBytes = 64;
 
+    // A search with this many states does not end soon. A long history may need more, in proportion to its length.
+    private const int StatesOfEndlessSearch = 1 << 20;
+
     private readonly IModel<TState, TInput, TOutput> _model;
+    private readonly StateGuard? _guard;
     private readonly BudgetMeter? _meter;
     private readonly IKeyedModel<TState, TInput, TOutput>? _keyed;
 
@@ -65,7 +69,11 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
     private readonly ObservedStrings? _observed;
     private readonly string _key = "";
     private readonly List<TState> _states = [];
-    private readonly Dictionary<Wrapped, int> _stateNumbers;
+    private Dictionary<Wrapped, int> _stateNumbers;
+    private IEqualityComparer<TState> _equality;
+
+    // The number of states at which the equality is tested next. An order without detours needs fewer.
+    private long _statesOfNextTest;
     private readonly List<(TInput Input, Outcome<TOutput> Outcome)> _classes = [];
     private readonly List<Traits> _traits = [];
 
@@ -84,10 +92,13 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
     public StateSpace(IModel<TState, TInput, TOutput> model,
         Operation<TInput, TOutput>[] history,
         Part part,
-        BudgetMeter? meter = null)
+        BudgetMeter? meter = null,
+        StateGuard? guard = null)
     {
-        (_model, _meter) = (model, meter);
-        _stateNumbers = new Dictionary<Wrapped, int>(new WrappedComparer(model.States));
+        (_model, _meter, _guard) = (model, meter, guard);
+        _equality = model.States;
+        _statesOfNextTest = guard is null ? long.MaxValue : (2L * part.Count) + 64;
+        _stateNumbers = new Dictionary<Wrapped, int>(new WrappedComparer(_equality));
         _ = NumberOf(model.Initial);
 
         _keyed = model.AsKeyed();
@@ -231,14 +242,55 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
     private int Try(int state, int operationClass)
     {
         var (input, outcome) = _classes[operationClass];
+        var contents = _guard?.Before(_states[state]);
         // Estimate the size of a state by what the model allocates to create it.
         var allocated = GC.GetAllocatedBytesForCurrentThread();
-        if (!_model.Step(_states[state], input, outcome, out var after))
+        var isPossible = _model.Step(_states[state], input, outcome, out var after);
+        allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
+        if (contents is not null)
+            RequireUnchanged(contents, _states[state], operationClass, isPossible);
+        if (!isPossible)
             return Impossible;
-        var next = NumberOf(after, GC.GetAllocatedBytesForCurrentThread() - allocated);
+        var known = _states.Count;
+        var next = NumberOf(after, allocated);
+        if (next == known && known >= _statesOfNextTest)
+            TestEquality(state, operationClass, after);
         if (_traits[operationClass].HasOnly)
             _only[operationClass] = next;
         return next;
+    }
+
+    private void RequireUnchanged(StateContents contents, TState state, int operationClass, bool wasPossible)
+    {
+        var (input, outcome) = _classes[operationClass];
+        _guard!.After(
+            contents, state, () => _model.Step(state, input, outcome, out _) == wasPossible,
+            () => _model.Describe(input, outcome));
+    }
+
+    /// <summary>
+    /// Repeats a step that has led to a new state. If that gives yet another one, the states need a better equality.
+    /// Comparing elements costs time, so it begins only now, when the search has many states.
+    /// </summary>
+    private void TestEquality(int state, int operationClass, TState after)
+    {
+        _statesOfNextTest = 2L * _states.Count;
+        var (input, outcome) = _classes[operationClass];
+        if (!_model.Step(_states[state], input, outcome, out var again) || _equality.Equals(after, again))
+            return;
+        var byElements = StateEquality.ByElements<TState>();
+        if (!byElements.Equals(after, again))
+        {
+            _guard!.NoteMissingEquality(after?.GetType() ?? typeof(TState));
+            if (_states.Count >= Math.Max(StatesOfEndlessSearch, 64L * Classes.Length))
+                _guard.RequireEquality();
+            return;
+        }
+
+        _equality = byElements;
+        _stateNumbers = new Dictionary<Wrapped, int>(new WrappedComparer(byElements));
+        for (var number = 0; number < _states.Count; number++)
+            _stateNumbers.TryAdd(new Wrapped(_states[number]), number);
     }
 
     private int ClassOf(in Operation<TInput, TOutput> operation)

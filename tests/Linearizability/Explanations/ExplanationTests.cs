@@ -72,14 +72,14 @@ public sealed class ExplanationTests
         ])!;
         Assert.Equal([1], refused.Core);
 
-        // Each swap needs the value of the other, so nobody wrote "1".
+        // Each swap needs the value of the other, so nobody wrote "1". The first swap shows that before the read does.
         var unwritten = Checker.Explain(_model, [
             new(1, KvInput.CompareAndSwap("a", "2", "1"), KvOutput.Done, 0, 5),
             new(2, KvInput.CompareAndSwap("a", "1", "2"), KvOutput.Done, 0, 5),
             new(3, KvInput.Put("a", "0"), KvOutput.Done, 6, 7),
             new(4, KvInput.Get("a"), KvOutput.Read("1"), 8, 9),
         ])!;
-        Assert.Equal([3], unwritten.Core);
+        Assert.Equal([0], unwritten.Core);
     }
 
     [Fact]
@@ -109,7 +109,9 @@ public sealed class ExplanationTests
         Assert.Equal(
             "these 2 operations contradict each other, whatever the others returned: "
             + "client 4 acquired the mutex between 4,100 and 4,110; "
-            + "client 5 acquired the mutex between 4,120 and 4,130",
+            + "client 5 acquired the mutex between 4,120 and 4,130. "
+            + "The first answer that no order explains is that of client 5 at 4,130; "
+            + "the model allows instead: could not acquire the mutex",
             explanation.Sentence);
     }
 
@@ -128,7 +130,9 @@ public sealed class ExplanationTests
         Assert.Equal(Enumerable.Range(Times - 2, Times), explanation.Core);
         Assert.Equal(
             "clients acquired the mutex 12 times between 100 and 229, "
-                + "but no order of the operations makes this possible",
+                + "but no order of the operations makes this possible. "
+                + "The first answer that no order explains is that of client 210 at 229; "
+                + "the model allows instead: could not acquire the mutex",
             explanation.Sentence);
         Assert.False(EvidenceVerifier.CheckCore(new LatchModel(), history, [.. explanation.Core.Skip(1)]));
     }

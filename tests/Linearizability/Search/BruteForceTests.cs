@@ -63,6 +63,10 @@ public sealed class BruteForceTests
         (random, state, input) => random.Next(5) == 0 ? random.Next(2) == 0 : state == (input == LatchInput.Release));
 
     [Fact]
+    public void Agrees_on_a_bank_whose_state_is_a_collection() => Compare(
+        new BankModel(), (random, _) => Transfer.Draw(random), (_, state, input) => BankModel.Answer(state, input));
+
+    [Fact]
     public void Agrees_on_deletes_and_on_swaps_that_return_the_value_they_found() => Compare(
         new KvModel(),
         (random, i) => (random.Next(6), i % 2 == 0 ? $"{i}" : _values[random.Next(1, 4)]!) switch
@@ -168,6 +172,22 @@ public sealed class BruteForceTests
             Explains(model, history, expected);
         });
 
+    private static void NamesFirstImpossibleAnswer<TState, TInput, TOutput>(
+        IModel<TState, TInput, TOutput> model, Operation<TInput, TOutput>[] history, Explanation explanation)
+        where TInput : notnull
+    {
+        var end = history[explanation.ImpossibleAnswer!.Value].Return;
+        Assert.Equal(end, Checker.FirstImpossibleReturn(model, history));
+        Assert.False(BruteForce.IsLinearizable(model, Until(end)));
+        Assert.True(BruteForce.IsLinearizable(model, Until(end - 1)));
+
+        Operation<TInput, TOutput>[] Until(long time) =>
+        [
+            .. history.Where(one => one.Call <= time)
+                .Select(one => one.Return <= time ? one : new(one.Client, one.Input, one.Call)),
+        ];
+    }
+
     /// <summary>Checks that an illegal history has a core, and that the core needs each of its operations.</summary>
     private static void Explains<TState, TInput, TOutput>(
         IModel<TState, TInput, TOutput> model, Operation<TInput, TOutput>[] history, Verdict expected)
@@ -175,6 +195,8 @@ public sealed class BruteForceTests
     {
         var explanation = Checker.Explain(model, history);
         Assert.Equal(expected == Verdict.Illegal, explanation is not null);
+        if (explanation is not null)
+            NamesFirstImpossibleAnswer(model, history, explanation);
         if (explanation is null || history.Length > ComparedMax)
             return;
         Assert.True(explanation.IsMinimal);

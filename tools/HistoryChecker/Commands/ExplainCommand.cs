@@ -1,6 +1,6 @@
 using System.CommandLine;
-using RaftKv.HistoryChecker.Pages;
 using RaftKv.Linearizability;
+using RaftKv.Linearizability.Pages;
 
 namespace RaftKv.HistoryChecker.Commands;
 
@@ -45,7 +45,7 @@ internal static class ExplainCommand
         printer.Line($"{file}: {printer.Name(verdict)}{HistoryFile.Meaning(history)}");
         if (explanation is not null)
             printer.Line(Terminal.Escape(explanation.Sentence));
-        foreach (var index in explanation?.Core ?? [])
+        foreach (var index in explanation?.Excerpt ?? [])
         {
             var operation = history.Operations[index];
             var @return = operation.Outcome.IsKnown ? $"{operation.Return}" : "unknown";
@@ -54,12 +54,14 @@ internal static class ExplainCommand
             printer.Line(Terminal.Escape($"  [{operation.Call}, {@return}] client {client} {what}"));
         }
 
+        if (explanation?.Addendum is { } addendum)
+            printer.Line(Terminal.Escape(addendum));
         printer.Line($"model {history.Title}");
         check.PrintDetails(explanation);
         try
         {
             if (page is not null)
-                File.WriteAllText(page, ExplanationPage.Of(file, history, verdict, explanation, budget));
+                File.WriteAllText(page, PageOf(history).Of(Path.GetFileName(file), verdict, explanation));
         }
         catch (Exception exception)
             when (exception is IOException or UnauthorizedAccessException or ArgumentException)
@@ -75,4 +77,11 @@ internal static class ExplainCommand
             _ => ExitCode.Undecided,
         };
     }
+
+    private static ExplanationPage<KvModelState, KvInput, KvOutput> PageOf(RecordedHistory history) =>
+        new(history.Model, history.Operations)
+        {
+            ModelName = history.Title + HistoryFile.Meaning(history),
+            Notes = history.Notes.Concat(history.Warnings),
+        };
 }

@@ -8,8 +8,6 @@ namespace RaftKv.HistoryChecker.Commands;
 /// <summary>The check of one file, and the searches for its evidence. They share one budget.</summary>
 internal sealed class FileCheck
 {
-    private const int LinesMax = 20;
-
     private readonly Budget _rest;
     private readonly Printer _printer;
     private readonly string _subject;
@@ -68,11 +66,10 @@ internal sealed class FileCheck
     public void PrintDetails(Explanation? explanation, string? evidence = null)
     {
         var core = explanation?.Core ?? [];
-        if (core.Count > 0 && History.Lines.Count > 0)
+        if (explanation is not null && History.Lines.Count > 0)
         {
-            var lines = core.Select(index => History.Lines[index]).Distinct().Order().ToList();
-            _printer.Line($"  called on {(lines.Count == 1 ? "line" : "lines")} "
-                + string.Join(", ", lines.Take(LinesMax)) + (lines.Count > LinesMax ? ", ..." : ""));
+            var lines = explanation.Excerpt.Select(index => History.Lines[index]).Distinct().Order().ToList();
+            _printer.Line($"  called on {(lines.Count == 1 ? "line" : "lines")} {string.Join(", ", lines)}");
         }
 
         foreach (var note in History.Notes)
@@ -83,7 +80,7 @@ internal sealed class FileCheck
         _printer.Json(new()
         {
             ["file"] = File,
-            ["verdict"] = HistoryFile.Name(Verdict),
+            ["verdict"] = Verdict.Name(),
             ["model"] = History.Title,
             ["operations"] = History.Operations.Count,
             ["unknownOperations"] = History.Operations.Count(operation => !operation.Outcome.IsKnown),
@@ -91,6 +88,8 @@ internal sealed class FileCheck
             ["provedUntil"] = Result.ProvedUntil is long.MinValue or long.MaxValue ? null : Result.ProvedUntil,
             ["explanation"] = explanation?.Sentence,
             ["core"] = JsonLine.ArrayOf(core, DescribeOperation),
+            ["impossibleAnswer"] = explanation?.ImpossibleAnswer is { } wrong ? DescribeOperation(wrong) : null,
+            ["possibleAnswers"] = JsonLine.ArrayOf(explanation?.PossibleAnswers ?? [], answer => answer),
             ["evidence"] = evidence,
             ["otherReading"] = otherReading,
             ["notes"] = JsonLine.ArrayOf(History.Notes, note => note),

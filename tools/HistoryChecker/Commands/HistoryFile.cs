@@ -115,12 +115,4 @@ internal static class HistoryFile
     /// <summary>The meaning of a verdict on a history of transactions; empty for other histories.</summary>
     public static string Meaning(RecordedHistory history) =>
         history.Kind is Workloads.MultiRegister or Workloads.Lists ? ", checked as strict serializability" : "";
-
-    /// <summary>The name of a verdict in output and in tables of expected verdicts.</summary>
-    public static string Name(Verdict verdict) => verdict switch
-    {
-        Verdict.Linearizable => "linearizable",
-        Verdict.Illegal => "illegal",
-        _ => "undecided",
-    };
 }

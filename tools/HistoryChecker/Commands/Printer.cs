@@ -34,7 +34,7 @@ internal sealed class Printer(ParseResult parsed, Option<bool> json)
     public ProgressBar ShowProgress(Func<TimeSpan, Progress> read) => new(_output, read);
 
     /// <summary>The name of a verdict, in colour on a terminal.</summary>
-    public string Name(Verdict verdict) => Screen.Paint(_output, HistoryFile.Name(verdict), verdict switch
+    public string Name(Verdict verdict) => Screen.Paint(_output, verdict.Name(), verdict switch
     {
         Verdict.Linearizable => Tone.Good,
         Verdict.Illegal => Tone.Bad,

@@ -72,7 +72,7 @@ internal static class ScoreCommand
                     continue;
                 }
 
-                var verdict = HistoryFile.Name(score.Verdict);
+                var verdict = score.Verdict.Name();
                 var figures = string.Create(
                     CultureInfo.InvariantCulture, $"{score.MedianMs:0.000}\t{score.PeakMiB:0.0}");
                 PrintRow(printer, header, $"{file}\t{verdict}\t{expected}\t{figures}{score.More}");

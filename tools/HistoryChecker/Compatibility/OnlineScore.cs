@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Globalization;
-using RaftKv.HistoryChecker.Commands;
 using RaftKv.Linearizability;
 
 namespace RaftKv.HistoryChecker.Compatibility;
@@ -14,5 +13,5 @@ internal static class OnlineScore
 
     public static string Cells((Verdict Verdict, long Events) online, double ms) => string.Create(
         CultureInfo.InvariantCulture,
-        $"\t{HistoryFile.Name(online.Verdict)}\t{1_000 * online.Events / Math.Max(ms, 0.001):0}");
+        $"\t{online.Verdict.Name()}\t{1_000 * online.Events / Math.Max(ms, 0.001):0}");
 }

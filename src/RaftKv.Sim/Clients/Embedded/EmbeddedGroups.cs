@@ -4,7 +4,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Clients;
 
-/// <summary>The checks of Raft's invariants for the groups of embedded programs, in each life of their cluster.</summary>
+/// <summary>The checks of Raft's invariants for the groups of embedded programs, in each life of a cluster.</summary>
 internal sealed class EmbeddedGroups(SimWorld world, int programs)
 {
     private readonly Dictionary<(string Directory, GroupId Id), Group> _groups = [];

@@ -1,4 +1,4 @@
-namespace RaftKv.HistoryChecker.Pages;
+namespace RaftKv.Linearizability.Pages;
 
 /// <summary>
 /// Maps times to pixels. Each time that is shown takes one step, however far apart they are. A gap stands for

@@ -1,6 +1,4 @@
-using RaftKv.Linearizability;
-
-namespace RaftKv.HistoryChecker.Pages;
+namespace RaftKv.Linearizability.Pages;
 
 /// <summary>
 /// Chooses the operations that a page shows: the contradicting ones, and those that ran at the same time.
@@ -10,7 +8,8 @@ internal static class Selection
     private const int NeighboursMax = 60;
 
     /// <summary>The operations to show, in the order of the history.</summary>
-    public static List<int> Of(IReadOnlyList<Operation<KvInput, KvOutput>> history, IReadOnlyList<int> core)
+    public static List<int> Of<TInput, TOutput>(
+        IReadOnlyList<Operation<TInput, TOutput>> history, IReadOnlyList<int> core)
     {
         var shown = new SortedSet<int>(core);
         foreach (var index in core)
@@ -28,6 +27,6 @@ internal static class Selection
     }
 
     /// <summary>The time of the return; the time of the call if the outcome is unknown.</summary>
-    public static long End(in Operation<KvInput, KvOutput> operation) =>
+    public static long End<TInput, TOutput>(in Operation<TInput, TOutput> operation) =>
         operation.Outcome.IsKnown ? operation.Return : operation.Call;
 }

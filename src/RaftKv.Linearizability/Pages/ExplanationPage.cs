@@ -1,52 +1,60 @@
 using System.Globalization;
 using System.Net;
 using System.Text;
-using RaftKv.Linearizability;
 
-namespace RaftKv.HistoryChecker.Pages;
+namespace RaftKv.Linearizability.Pages;
 
 /// <summary>
 /// A self-contained HTML page that explains a verdict: one lane for each client, the contradicting operations
 /// highlighted, the rest collapsed. It opens at the contradiction.
 /// </summary>
-internal static class ExplanationPage
+internal sealed class ExplanationPage<TState, TInput, TOutput>(
+    IModel<TState, TInput, TOutput> model, IReadOnlyList<Operation<TInput, TOutput>> operations)
+    where TInput : notnull
 {
     private const int LaneHeight = 34;
     private const int Head = 40;
-    private const int TextMax = 600;
-    private const int CoreMax = 200;
+    private const int TextMax = 2000;
 
-    public static string Of(
-        string file, RecordedHistory history, Verdict verdict, Explanation? explanation, Budget budget)
+    /// <summary>The name of the model.</summary>
+    public required string ModelName { get; init; }
+
+    /// <summary>Says how the history was read.</summary>
+    public IEnumerable<string> Notes { get; init; } = [];
+
+    public string Of(string name, Verdict verdict, Explanation? explanation)
     {
         var page = new StringBuilder();
-        var title = Text($"{Path.GetFileName(file)}: {Commands.HistoryFile.Name(verdict)}");
+        var title = Text($"{name}: {verdict.Name()}");
         page.Append("<!DOCTYPE html><html lang=en><meta charset=utf-8>");
         page.Append("<meta name=viewport content='width=device-width'><meta name=color-scheme content='light dark'>");
         page.Append($"<title>{title}</title><style>{Style}</style><h1>{title}</h1>");
-        page.Append(CultureInfo.InvariantCulture, $"<p>{history.Operations.Count:N0} operations, ");
-        var unknown = history.Operations.Count(operation => !operation.Outcome.IsKnown);
+        page.Append(CultureInfo.InvariantCulture, $"<p>{operations.Count:N0} operations, ");
+        var unknown = operations.Count(operation => !operation.Outcome.IsKnown);
         page.Append(CultureInfo.InvariantCulture, $"{unknown:N0} of unknown outcome; ");
-        page.Append($"model {Text(history.Title + Commands.HistoryFile.Meaning(history))}.</p>");
-        foreach (var note in history.Notes.Concat(history.Warnings))
+        page.Append($"model {Text(ModelName)}.</p>");
+        foreach (var note in Notes)
             page.Append($"<p>{Text(Capital(note))}.</p>");
         if (explanation is null)
             return page.Append($"<p>{Text(WithoutCore(verdict))}</p></html>").ToString();
 
-        page.Append($"<p class=why>{Text(Capital(explanation.Sentence))}.</p><ol>");
-        foreach (var index in explanation.Core.Take(CoreMax))
-            page.Append($"<li><a href='#o{index}'>{Text(Describe(history, index))}</a></li>");
+        page.Append($"<p class=why>{Text(Capital(explanation.Sentence))}.</p>");
+        if (explanation.Addendum is { } addendum)
+            page.Append($"<p>{Text(Capital(addendum))}.</p>");
+        page.Append("<ol>");
+        foreach (var index in explanation.Excerpt)
+            page.Append($"<li><a href='#o{index}'>{Text(Describe(index))}</a></li>");
         page.Append("</ol>");
-        var impossibleAt = Checker.FirstImpossibleReturn(history.Model, history.Operations, budget);
-        AppendLanes(page, history, explanation.Core, impossibleAt);
+        AppendLanes(page, explanation);
         return page.Append($"<script>{Script}</script></html>").ToString();
     }
 
-    private static void AppendLanes(
-        StringBuilder page, RecordedHistory history, IReadOnlyList<int> core, long? impossibleAt)
+    private void AppendLanes(StringBuilder page, Explanation explanation)
     {
-        var operations = history.Operations;
-        var shown = Selection.Of(operations, [.. core.Take(CoreMax)]);
+        var isCoreShown = explanation.Core.Count <= Explanation.ListedMax;
+        var red = isCoreShown ? explanation.Core : explanation.ImpossibleAnswer is { } impossible ? [impossible] : [];
+        var impossibleAt = explanation.ImpossibleAt;
+        var shown = Selection.Of(operations, explanation.Excerpt);
         var isShown = shown.ToHashSet();
         var hidden = Enumerable.Range(0, operations.Count).Where(index => !isShown.Contains(index))
             .Select(index => operations[index].Call).Order().ToArray();
@@ -54,9 +62,9 @@ internal static class ExplanationPage
             shown.SelectMany(index => new[] { operations[index].Call, Selection.End(operations[index]) })
                 .Concat(impossibleAt is { } at ? [at] : []),
             hidden,
-            core.Take(CoreMax).Where(index => operations[index].Outcome.IsKnown)
+            explanation.Excerpt.Where(index => operations[index].Outcome.IsKnown)
                 .Select(index => (operations[index].Call, operations[index].Return)));
-        var laneOf = Lanes(operations, shown);
+        var laneOf = Lanes(shown);
         var lanes = laneOf.Values.Distinct().Order().ToList();
         var height = (lanes.Count * LaneHeight) + Head;
         page.Append("<div id=view tabindex=0 role=region aria-label=operations>");
@@ -77,7 +85,7 @@ internal static class ExplanationPage
         for (var lane = 0; lane < lanes.Count; lane++)
         {
             page.Append($"<div class=lane style='top:{Top(lane)}px'>");
-            page.Append($"<b>client {Text(history.Model.NameOf(lanes[lane].Client))}</b></div>");
+            page.Append($"<b>client {Text(NameOf(lanes[lane].Client))}</b></div>");
         }
 
         foreach (var index in shown)
@@ -85,13 +93,16 @@ internal static class ExplanationPage
             var operation = operations[index];
             var (left, top) = (scale[operation.Call], Top(lanes.IndexOf(laneOf[index])));
             var right = operation.Outcome.IsKnown ? scale.End(operation.Return) : scale.Width;
-            var kind = (core.Contains(index) ? "core" : "other") + (operation.Outcome.IsKnown ? "" : " lost");
-            page.Append($"<div id=o{index} tabindex=0 class='op {kind}' title='{Text(Describe(history, index))}' ");
+            var kind = (red.Contains(index) ? "core" : "other") + (operation.Outcome.IsKnown ? "" : " lost");
+            page.Append($"<div id=o{index} tabindex=0 class='op {kind}' title='{Text(Describe(index))}' ");
             page.Append($"style='left:{110 + left}px;top:{top + 4}px;width:{right - left}px'>");
-            page.Append($"<span>{Text(history.Model.Describe(operation.Input, operation.Outcome))}</span></div>");
+            page.Append($"<span>{Text(model.Describe(operation.Input, operation.Outcome))}</span></div>");
         }
 
-        page.Append("</div></div><p class=legend><span class='op core'>red</span> operations contradict each other. ");
+        page.Append("</div></div><p class=legend>");
+        page.Append(isCoreShown
+            ? "<span class='op core'>red</span> operations contradict each other. "
+            : "No order explains a <span class='op core'>red</span> answer, given the earlier ones. ");
         page.Append("A <span class='op other lost'>fading</span> operation has an unknown outcome: ");
         page.Append("it may take effect at any later time, or never.");
         page.Append(" Hover over an operation to read all of it. ");
@@ -99,8 +110,7 @@ internal static class ExplanationPage
     }
 
     /// <summary>The lane of each operation. A client gets more lanes if it has several operations open.</summary>
-    private static Dictionary<int, (int Client, int Row)> Lanes(
-        IReadOnlyList<Operation<KvInput, KvOutput>> operations, List<int> shown)
+    private Dictionary<int, (int Client, int Row)> Lanes(List<int> shown)
     {
         var lanes = new Dictionary<int, (int Client, int Row)>();
         var busyUntil = new Dictionary<(int Client, int Row), long>();
@@ -124,16 +134,18 @@ internal static class ExplanationPage
 
     private static int Top(int lane) => Head + (lane * LaneHeight);
 
-    private static string Describe(RecordedHistory history, int index)
+    private string NameOf(int client) => (model as KvModel)?.NameOf(client) ?? $"{client}";
+
+    private string Describe(int index)
     {
-        var operation = history.Operations[index];
+        var operation = operations[index];
         var back = operation.Outcome.IsKnown
             ? operation.Return.ToString("N0", CultureInfo.InvariantCulture)
             : "unknown";
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"client {history.Model.NameOf(operation.Client)} "
-            + $"{history.Model.Describe(operation.Input, operation.Outcome)} [{operation.Call:N0}, {back}]");
+            $"client {NameOf(operation.Client)} "
+            + $"{model.Describe(operation.Input, operation.Outcome)} [{operation.Call:N0}, {back}]");
     }
 
     private static string Capital(string sentence) => char.ToUpperInvariant(sentence[0]) + sentence[1..];
