@@ -92,10 +92,6 @@ internal sealed class CoreCluster
     /// <summary>Whether the others are still a quorum without one more server.</summary>
     public bool MayDie(CoreServer server) => Checks.IsQuorumWithout(Dead().Append(server.Raft.Id).ToHashSet());
 
-    /// <summary>The term of the data on a link, if it goes from a leader to its follower; otherwise zero.</summary>
-    public Term TermOnLink(Raft raft, NodeId peer) =>
-        raft.Role == Role.Leader || raft.Leader == peer ? raft.Term : Term.Zero;
-
     /// <summary>Call this after each turn of a server.</summary>
     public void NoteVoters(Raft raft)
     {

@@ -97,7 +97,7 @@ internal static class FaultModel
                 server.LoseDisk();
                 break;
             case BusyLink:
-                server.Post(Input.LinkBusy(other, cluster.TermOnLink(server.Raft, other)));
+                server.Post(Input.LinkBusy(other, TermOnLink(server.Raft, other)));
                 break;
             case Spill:
                 server.Spill();
@@ -141,6 +141,10 @@ internal static class FaultModel
                 break;
         }
     }
+
+    /// <summary>The term of the data on a link, if it goes from a leader to its follower; otherwise zero.</summary>
+    private static Term TermOnLink(Raft raft, NodeId peer) =>
+        raft.Role == Role.Leader || raft.Leader == peer ? raft.Term : Term.Zero;
 
     private static MemberChange[] ChangesOf(DeviationKind kind, NodeId member, Raft leader) => kind switch
     {
