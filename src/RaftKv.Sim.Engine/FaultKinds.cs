@@ -1,6 +1,6 @@
 namespace RaftKv.Sim;
 
-/// <summary>The kinds of faults that can hit simulated programs.</summary>
+/// <summary>The kinds of faults that can hit scenarios and simulated programs.</summary>
 [Flags]
 public enum FaultKinds
 {
@@ -46,6 +46,12 @@ public enum FaultKinds
     /// </summary>
     Stops = 1024,
 
-    /// <summary>Everything but <see cref="Flushes"/> and <see cref="Stops"/>.</summary>
+    /// <summary>
+    /// Single messages of <see cref="World.SimNode.Send"/> are lost, repeated and delayed. Connections stay streams.
+    /// A <see cref="ScenarioTest"/> has this by default, but it is not part of <see cref="All"/>.
+    /// </summary>
+    Messages = 2048,
+
+    /// <summary>Everything but <see cref="Flushes"/>, <see cref="Stops"/> and <see cref="Messages"/>.</summary>
     All = Partitions | Connections | Crashes | PowerLosses | Pauses | Disks | Clocks | Threads | Pieces,
 }

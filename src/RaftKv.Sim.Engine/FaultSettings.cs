@@ -32,6 +32,13 @@ public sealed record FaultSettings
     /// <inheritdoc cref="LinkConditions.Break"/>
     public Ratio Break { get; init; } = Ratio.Zero;
 
+    /// <summary>
+    /// The faults of single messages without a connection; null: none. <see cref="DeliveryMode.Adversarial"/> replaces
+    /// them with its own, which hit connections, too.
+    /// </summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public MessageConditions? Messages { get; init; }
+
     /// <summary>Mean time between partitions; zero: none.</summary>
     public TimeSpan PartitionEvery { get; init; }
 
@@ -86,10 +93,11 @@ public sealed record FaultSettings
     {
         ArgumentNullException.ThrowIfNull(choose);
         var kinds = Enum.GetValues<FaultKinds>()
-            .Where(kind => int.IsPow2((int)kind) && kind is not (FaultKinds.Flushes or FaultKinds.Stops))
+            .Where(kind => int.IsPow2((int)kind) && FaultKinds.All.HasFlag(kind))
             .Where(kind => allowed.HasFlag(kind) && choose.Choose("kind", 2) == 1)
             .Aggregate(FaultKinds.None, (all, kind) => all | kind);
-        if (choose.Choose("calm", 8) == 0)
+        var isCalm = choose.Choose("calm", 8) == 0;
+        if (isCalm)
             kinds &= FaultKinds.Threads | FaultKinds.Pieces;
         var hasSlowDisks = (kinds & (FaultKinds.Disks | FaultKinds.PowerLosses)) != 0
             && choose.Choose("slow disks", 2) == 1;
@@ -108,6 +116,10 @@ public sealed record FaultSettings
             DiskHangEvery = Every(FaultKinds.Disks, 6),
             ClockFaults = kinds.HasFlag(FaultKinds.Clocks),
             SwitchesThreads = kinds.HasFlag(FaultKinds.Threads),
+            // These draws come last, so that a seed has the same other faults with and without them.
+            Messages = !allowed.HasFlag(FaultKinds.Messages) ? null
+                : !isCalm && choose.Choose("kind", 2) == 1 ? MessageConditions.Draw(choose)
+                : new MessageConditions(),
         };
 
         TimeSpan Every(FaultKinds any, int seconds) =>

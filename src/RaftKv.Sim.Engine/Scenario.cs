@@ -3,7 +3,10 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
 
-/// <summary>A system that the simulator can test. Derive from <see cref="Scenario{TSettings}"/>.</summary>
+/// <summary>
+/// A system that the simulator can test. Create a <see cref="ScenarioTest"/>, or derive from
+/// <see cref="Scenario{TSettings}"/>.
+/// </summary>
 public abstract class Scenario
 {
     private protected Scenario()
@@ -44,6 +47,9 @@ public abstract class Scenario
     /// <summary>Whether <see cref="Command"/> can repeat a run from its seed alone, without a file.</summary>
     internal virtual bool ReplaysBySeed => true;
 
+    /// <summary>Whether the texts of a seed that runs again must be the same, and not only its trace hash.</summary>
+    internal virtual bool ComparesTraces => true;
+
     /// <summary>The word before the number of a run, in messages and in the names of files.</summary>
     internal virtual string RunWord => "seed";
 
@@ -68,6 +74,22 @@ public abstract class Scenario
         ArgumentNullException.ThrowIfNull(arguments);
         var root = ScenarioCommandLine.Create(this, $"Simulates {Name} under random faults.");
         return ScenarioCommandLine.Run(root, arguments, output, error);
+    }
+
+    /// <summary>
+    /// Runs seeds until one fails, for a unit test. Some seeds run again, and must do exactly the same. A failure is
+    /// reduced, and its report goes into the folder <c>failures</c>.
+    /// </summary>
+    /// <param name="firstSeed">The first seed.</param>
+    /// <param name="lastSeed">The last seed.</param>
+    /// <exception cref="ScenarioException">
+    /// A seed has failed or is undecided, a condition of <see cref="ScenarioRun.Sometimes"/> was never true, or no call
+    /// of a history has returned.
+    /// </exception>
+    public void Run(ulong firstSeed = 1, ulong lastSeed = 1000)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
+        UnitTestSweep.Run(this, new SeedRange(firstSeed, lastSeed));
     }
 
     /// <summary>Another scenario whose schedule files this one's commands take, too; null if there is none.</summary>
@@ -114,6 +136,7 @@ public abstract class Scenario
             Drop = settings.Faults.Drop,
             Duplicate = settings.Faults.Duplicate,
             Reorder = settings.Faults.Reorder,
+            Messages = settings.Faults.Messages,
         },
     };
 
@@ -158,6 +181,7 @@ public abstract class Scenario
             {
                 Play(run, schedule.Settings);
                 run.CheckThatItRan();
+                run.CheckDemands();
             }
             catch (Exception failure)
             {

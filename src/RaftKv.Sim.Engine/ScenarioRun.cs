@@ -6,7 +6,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim;
 
 /// <summary>One run of a <see cref="Scenario"/>: a world, with the faults and operations of a schedule.</summary>
-public sealed class ScenarioRun
+public sealed partial class ScenarioRun
 {
     private readonly Schedule _schedule;
     private readonly List<RepeatedOperation> _operations = [];
@@ -238,7 +238,11 @@ public sealed class ScenarioRun
             Operations = _operations.Sum(operation => operation.Begun),
             UnknownOperations = _operations.Sum(operation => operation.Begun - operation.Ended),
             SimulatedTime = World.Now,
+            HasMessageFaults = World.Network.HasDatagrams
+                ? Faults.Messages is not null || Faults.Delivery == DeliveryMode.Adversarial
+                : null,
         };
+        result = WithDemands(result);
         return CompleteResult?.Invoke(result) ?? result;
     }
 

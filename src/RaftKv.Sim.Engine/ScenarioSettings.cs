@@ -50,9 +50,16 @@ public record ScenarioSettings
         _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
     };
 
+    /// <summary>Gives each fault of messages a line of its own, so that a report can name the one that matters.</summary>
+    private static IEnumerable<(string Name, object? Value)> Unfold((string Name, object? Value) setting) =>
+        setting.Value is MessageConditions messages
+            ? PropertiesOf(messages).Select(each => ($"{setting.Name}.{each.Name}", each.Value))
+            : [setting];
+
     private IEnumerable<(string Group, string Name, string Text)> Values() =>
         from property in PropertiesOf(this)
-        from setting in property.Value is { } value && IsGroup(value.GetType()) ? PropertiesOf(value) : [property]
+        from member in property.Value is { } value && IsGroup(value.GetType()) ? PropertiesOf(value) : [property]
+        from setting in Unfold(member)
         where setting.Value is not null
         select (property.Name, setting.Name, Text(setting.Value));
 }

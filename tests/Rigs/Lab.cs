@@ -191,7 +191,7 @@ internal abstract class Lab
         var budget = new Budget { Steps = CheckerSteps };
         var verdict = Checker.Check(new KvModel(), history, budget).Verdict;
         if (verdict == Verdict.Illegal)
-            Fail($"linearizability: {HistoryText.Explain(history, CheckerSteps)}");
+            Fail($"linearizability: {Checker.Explain(new KvModel(), history, budget, Seconds.Moment)?.Sentence}");
         if (verdict != Verdict.Linearizable)
             Fail($"linearizability: {verdict} after {CheckerSteps} steps");
     }

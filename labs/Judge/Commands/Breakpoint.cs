@@ -1,15 +1,17 @@
 using System.Diagnostics;
+using System.Globalization;
+using System.Text.RegularExpressions;
 using Labs.Simulation;
 
 namespace Labs.Commands;
 
 /// <summary><c>break</c>: repeats a run, and stops in a .NET debugger before one call of the student's code.</summary>
-internal static class Breakpoint
+internal static partial class Breakpoint
 {
     /// <param name="stage">The stage.</param>
     /// <param name="solution">The student's code.</param>
     /// <param name="run">A seed, or the file of a schedule.</param>
-    /// <param name="at">Stop before the first call from this second on; null: before the last call of the run.</param>
+    /// <param name="at">Stop before the first call from this second on; null: the last one up to the failure.</param>
     /// <param name="output">Receives the instructions.</param>
     /// <param name="stop">Stops; null: in the debugger.</param>
     /// <returns>The exit code.</returns>
@@ -21,7 +23,11 @@ internal static class Breakpoint
         var recorder = new Observer(call => times.Add(call.At.TotalSeconds));
         var printed = new StringWriter();
         var exitCode = Replay(recorder, LabScenario.CallLimit, printed);
-        var number = at is null ? times.Count - 1 : times.FindIndex(time => time >= at);
+        // The checker finds an impossible answer only after further calls.
+        var end = FailureTime().Match($"{printed}") is { Success: true } failure
+            ? double.Parse(failure.Value, CultureInfo.InvariantCulture)
+            : double.MaxValue;
+        var number = at is null ? times.FindLastIndex(time => time <= end) : times.FindIndex(time => time >= at);
         if (number < 0 || (at is null && exitCode == ExitCode.Passed))
         {
             output.Write(printed);
@@ -55,6 +61,9 @@ internal static class Breakpoint
         // The run stands just before the event. Set a breakpoint in your method for it now, and continue.
         Debugger.Break();
     }
+
+    [GeneratedRegex(@"(?<=\(at )[0-9.]+(?= s)", RegexOptions.RightToLeft)]
+    private static partial Regex FailureTime();
 
     private sealed class Observer(Action<Call> begins) : ICallObserver
     {

@@ -1,3 +1,5 @@
+using RaftKv.Linearizability;
+using RaftKv.Sim;
 using RaftKv.Sim.World;
 
 namespace Labs.Simulation;
@@ -18,7 +20,7 @@ internal sealed class Client
     private TimeSpan _timeout;
     private int _server;
     private int _sequence;
-    private int _operation;
+    private HistoryCall<KvInput, KvOutput>? _call;
 
     public Client(int id, Cluster cluster, History history)
     {
@@ -45,7 +47,7 @@ internal sealed class Client
         // No two writes have the same value, so a read shows which writes it has seen.
         var value = operation == KvOperation.Get ? "" : $"({_id}.{_sequence})";
         Open = new KvRequest(_id, _sequence, operation, key, value);
-        _operation = _history.Call(Open);
+        _call = _history.Call(Open);
         _timeout = _firstTimeout;
         _answered = new TaskCompletionSource();
         Send();
@@ -97,7 +99,7 @@ internal sealed class Client
     {
         _timer?.Dispose();
         Open = null;
-        _history.Return(_operation, answer);
+        _history.Return(_call!, answer);
         _answered.SetResult();
     }
 }

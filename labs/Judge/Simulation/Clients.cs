@@ -1,4 +1,5 @@
 using Labs.Rules;
+using RaftKv.Sim;
 
 namespace Labs.Simulation;
 
@@ -7,18 +8,20 @@ internal sealed class Clients
 {
     public static readonly string[] Keys = ["x", "y"];
 
-    private readonly History _history;
     private readonly Cluster _cluster;
     private readonly Progress _progress;
 
-    public Clients(int count, Cluster cluster, Progress progress)
+    public Clients(int count, ScenarioRun run, Cluster cluster, Progress progress)
     {
         (_cluster, _progress) = (cluster, progress);
-        _history = new History(cluster);
-        All = [.. Enumerable.Range(1, count).Select(id => new Client(id, cluster, _history))];
+        // A history without answers would fail the labs that have no clients.
+        if (count == 0)
+            return;
+        var history = new History(run, cluster);
+        All = [.. Enumerable.Range(1, count).Select(id => new Client(id, cluster, history))];
     }
 
-    public IReadOnlyList<Client> All { get; }
+    public IReadOnlyList<Client> All { get; } = [];
 
     /// <summary>Lets the first client run a request to its end.</summary>
     public void Run(KvOperation operation, string key)
@@ -37,8 +40,6 @@ internal sealed class Clients
         () => All.All(client => client.Open is null),
         Rule.Answers,
         () => _progress.WhyNoLeader() ?? $"There is a leader, but {OpenRequest()} has no answer.");
-
-    public void CheckHistory() => _history.Check();
 
     private KvRequest? OpenRequest() => All.Select(client => client.Open).FirstOrDefault(open => open is not null);
 }

@@ -14,12 +14,13 @@ internal sealed class Cluster
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Dictionary<int, Server> _servers = [];
+    private readonly ScenarioRun _run;
     private readonly Supervisor _supervisor;
     private int _commands;
 
     public Cluster(ScenarioRun run, LabSettings settings, Solution solution, ICallObserver observer)
     {
-        World = run.World;
+        (_run, World) = (run, run.World);
         Facts = new Facts(settings.Servers, needsDisks: settings.Lab >= 3);
         Judge = new Judge(Facts, () => World.Now);
         All = [.. Facts.Ids];
@@ -68,6 +69,13 @@ internal sealed class Cluster
         Reconnect();
         CutOffServers = ids;
         World.Partition(ids.Select(Node), Connected.Select(Node));
+    }
+
+    /// <summary>Leaves the smallest majority. Raft as in the paper need not survive links that work one way.</summary>
+    public void CutOffMinority()
+    {
+        var majority = _run.CutOffMinority([.. All.Select(Node)], isTotal: true);
+        CutOffServers = [.. All.Where(id => !majority.Contains(Node(id)))];
     }
 
     public void Reconnect()

@@ -1,25 +1,32 @@
 using System.Globalization;
 using Labs.Rules;
 using RaftKv.Linearizability;
+using RaftKv.Sim;
 
 namespace Labs.Simulation;
 
-/// <summary>Records the requests and answers of all clients, and fails the run if they are not linearizable.</summary>
-internal sealed class History(Cluster cluster)
+/// <summary>
+/// Records the requests and answers of all clients. The simulator checks that they are linearizable, and this class
+/// explains a violation in the words of the lab.
+/// </summary>
+internal sealed class History
 {
-    private readonly HistoryRecorder<KvInput, KvOutput> _recorder = new();
-
-    /// <summary>The operations, at the numbers that the recorder has given them.</summary>
-    private readonly List<Operation> _operations = [];
+    private readonly Cluster _cluster;
+    private readonly ScenarioHistory<KvInput, KvOutput> _history;
+    private readonly Dictionary<HistoryCall<KvInput, KvOutput>, Operation> _operations = [];
 
     /// <summary>The writes by their values, of which no two are equal.</summary>
     private readonly Dictionary<string, Operation> _writes = [];
 
-    /// <returns>The number of the operation, for <see cref="Return"/>.</returns>
-    public int Call(KvRequest request)
+    public History(ScenarioRun run, Cluster cluster)
     {
-        var operation = new Operation(request, cluster.World.Now);
-        _operations.Add(operation);
+        (_cluster, _history) = (cluster, run.History(new KvModel(initial: "")));
+        _history.ExplainWith(Rule.Linearizable.Text, calls => Explain([.. calls.Select(call => _operations[call])]));
+    }
+
+    public HistoryCall<KvInput, KvOutput> Call(KvRequest request)
+    {
+        var operation = new Operation(request, _cluster.World.Now);
         if (request.Operation != KvOperation.Get)
             _writes.Add(request.Value, operation);
         var input = request.Operation switch
@@ -28,27 +35,28 @@ internal sealed class History(Cluster cluster)
             KvOperation.Put => KvInput.Put(request.Key, request.Value),
             _ => KvInput.Append(request.Key, request.Value),
         };
-        return _recorder.Call(request.ClientId, input, operation.Called.Ticks);
+        var call = _history.Call(input);
+        _operations.Add(call, operation);
+        return call;
     }
 
-    public void Return(int number, Answer answer)
+    public void Return(HistoryCall<KvInput, KvOutput> call, Answer answer)
     {
-        var operation = _operations[number];
+        var operation = _operations[call];
         operation.Answer = answer;
-        operation.Returned = cluster.World.Now;
+        operation.Returned = _cluster.World.Now;
         var isRead = operation.Request.Operation == KvOperation.Get;
-        _recorder.Return(number, isRead ? KvOutput.Read(answer.Value!) : KvOutput.Done, cluster.World.Now.Ticks);
+        call.Return(isRead ? KvOutput.Read(answer.Value!) : KvOutput.Done);
         if (isRead)
             CheckRead(operation, answer.Value!);
     }
 
-    /// <summary>Lets the checker judge all answers together.</summary>
-    public void Check()
+    private static string Seconds(TimeSpan time) =>
+        string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:F7} s");
+
+    /// <param name="core">The operations that contradict each other.</param>
+    private string Explain(Operation[] core)
     {
-        var (model, history) = (new KvModel(initial: ""), _recorder.ToHistory());
-        if (Checker.Check(model, history).Verdict != Verdict.Illegal)
-            return;
-        var core = Checker.Explain(model, history)!.Core.Select(number => _operations[number]).ToArray();
         var sentence = core is [var read]
             ? $"No order of the writes gives the answer to {read.Request}."
             : "These requests contradict each other, whatever the others returned.";
@@ -58,11 +66,8 @@ internal sealed class History(Cluster cluster)
             core = [put, .. core];
         }
 
-        Fail(Rule.Linearizable, sentence, core);
+        return $"{Describe(sentence, core)}\nThe run ends at the first impossible answer";
     }
-
-    private static string Seconds(TimeSpan time) =>
-        string.Create(CultureInfo.InvariantCulture, $"{time.TotalSeconds:F7} s");
 
     /// <summary>Finds a write that a read shows twice or too late. The checker would blame only the read.</summary>
     private void CheckRead(Operation read, string value)
@@ -116,7 +121,10 @@ internal sealed class History(Cluster cluster)
         value.Split(')').Select(part => _writes.GetValueOrDefault($"{part})")).OfType<Operation>();
 
     private void Fail(Rule rule, string sentence, params Operation[] operations) =>
-        cluster.Fail(rule.Broken(string.Join('\n', operations.Select(Describe).Prepend(sentence))));
+        _cluster.Fail(rule.Broken(Describe(sentence, operations)));
+
+    private string Describe(string sentence, Operation[] operations) =>
+        string.Join('\n', operations.Select(Describe).Prepend(sentence));
 
     private string Describe(Operation operation)
     {
@@ -133,7 +141,7 @@ internal sealed class History(Cluster cluster)
         }
 
         // A service may submit commands of its own, in which the judge cannot recognize a request.
-        if (!cluster.Facts.Commands.Contains(request))
+        if (!_cluster.Facts.Commands.Contains(request))
             return text;
         if (IndexesOf(request) is not [var first, ..] indexes)
             return $"{text}; not committed";
@@ -143,7 +151,7 @@ internal sealed class History(Cluster cluster)
 
     private int[] IndexesOf(KvRequest request) =>
     [
-        .. from each in cluster.Facts.Committed.Index()
+        .. from each in _cluster.Facts.Committed.Index()
            where request.Equals(each.Item.Entry.Command)
            select each.Index + 1,
     ];

@@ -29,7 +29,7 @@ internal sealed class LabScenario(Stage stage, Solution solution, ICallObserver 
     {
         var cluster = new Cluster(run, settings, solution, observer);
         var progress = new Progress(cluster);
-        var clients = new Clients(settings.Lab >= 5 ? 3 : 0, cluster, progress);
+        var clients = new Clients(settings.Lab >= 5 ? 3 : 0, run, cluster, progress);
         try
         {
             // A schedule from a file may belong to another stage than this scenario's.
@@ -44,8 +44,6 @@ internal sealed class LabScenario(Stage stage, Solution solution, ICallObserver 
             {
                 new RandomFaults(run, settings, cluster, progress, clients).Run();
             }
-
-            clients.CheckHistory();
         }
         catch (OperationCanceledException) when (run.World.Failure is not null)
         {

@@ -59,9 +59,7 @@ internal sealed class RandomFaults(
 
         if (settings.EndsWithBareMajority)
         {
-            var first = run.World.Choose.Choose("minority", settings.Servers);
-            var minority = Enumerable.Range(first, (settings.Servers - 1) / 2);
-            cluster.CutOff([.. minority.Select(number => (number % settings.Servers) + 1)]);
+            cluster.CutOffMinority();
             AwaitProgress();
             cluster.Reconnect();
         }

@@ -39,6 +39,7 @@ internal sealed class Sweep(
     private ulong _ended;
     private TimeSpan _cpuElsewhere;
     private double? _longestWait;
+    private bool? _hasMessageFaults;
     private bool _hasStuckSeed;
     private ExceptionDispatchInfo? _problem;
 
@@ -85,6 +86,7 @@ internal sealed class Sweep(
         Situations = new(_situations),
         Faults = new(_faults),
         Assertions = _assertions.Count == 0 ? null : new(_assertions),
+        HasMessageFaults = _hasMessageFaults,
         Restarts = SweepResult.Sum(_restarts),
         Deployments = _deployments,
         Range = range,
@@ -220,6 +222,8 @@ internal sealed class Sweep(
             _restarts[type] = _restarts.GetValueOrDefault(type) + count;
         foreach (var (name, wasTrue) in result.Assertions)
             _assertions[name] = _assertions.GetValueOrDefault(name) + (wasTrue ? 1 : 0);
+        if (result.HasMessageFaults is { } hasFaults)
+            _hasMessageFaults = hasFaults || _hasMessageFaults == true;
         if (result.Deployments.Count > 0)
             _deployments = DeploymentCount.Sum(result.Deployments.Concat(_deployments ?? []));
         _cpuElsewhere += result.CpuElsewhere;

@@ -60,9 +60,13 @@ internal sealed record SweepResult
     /// <summary>How often each kind of fault has struck. Empty in the results of releases before 0.5.0.</summary>
     public OrderedDictionary<string, long> Faults { get; init; } = [];
 
-    /// <summary>In how many seeds each assertion of a program was true that must be true in some; null: none.</summary>
+    /// <summary>In how many seeds each condition was true that must be true in some; null: there is none.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public OrderedDictionary<string, int>? Assertions { get; init; }
+
+    /// <summary>Whether a seed that sent single messages had faults for them; null: no seed has sent any.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public bool? HasMessageFaults { get; init; }
 
     /// <summary>How often programs were started again after an exception, by its type; null: never.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -120,6 +124,8 @@ internal sealed record SweepResult
             throw new InvalidDataException($"shard {repeated.Key} occurs {repeated.Count()} times");
         var missing = Enumerable.Range(0, first.Shard.Count).Select(index => first.Shard with { Index = index })
             .Except(shards.Select(shard => shard.Shard));
+        OrderedDictionary<string, int> assertions = new(shards.SelectMany(shard => shard.Assertions ?? [])
+            .AggregateBy(pair => pair.Key, 0, (sum, pair) => sum + pair.Value));
         return new SweepResult
         {
             Seeds = shards.Sum(shard => shard.Seeds),
@@ -144,6 +150,8 @@ internal sealed record SweepResult
                 .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
             Faults = new(shards.SelectMany(shard => shard.Faults).GroupBy(pair => pair.Key)
                 .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
+            Assertions = assertions.Count == 0 ? null : assertions,
+            HasMessageFaults = shards.Max(shard => shard.HasMessageFaults),
             Restarts = Sum(shards.SelectMany(shard => shard.Restarts ?? [])),
             Deployments = DeploymentCount.Sum(shards.SelectMany(shard => shard.Deployments ?? [])),
             Range = first.Range,

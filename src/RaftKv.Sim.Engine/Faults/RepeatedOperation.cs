@@ -9,15 +9,29 @@ internal sealed class RepeatedOperation(
     Func<NodePlatform, IDecisions, Task> operation)
     : RepeatingFaults(world, meanInterval, lane)
 {
+    /// <summary>The operation to which the running code belongs, if the trace is recorded.</summary>
+    private static readonly AsyncLocal<Traced?> _current = new();
+
     private readonly int _lane = lane.Number;
 
     public int Begun { get; private set; }
 
     public int Ended { get; private set; }
 
-    /// <summary>Whether a name from the trace, such as "6.1", only pairs the two lines of an operation.</summary>
-    public static bool IsNumber(string name) => name.Split('.') is [_, _] parts
-        && parts.All(part => part.Length > 0 && part.All(char.IsAsciiDigit));
+    /// <summary>Whether a name from the trace, such as "6.1" or "#7", only pairs two lines.</summary>
+    public static bool IsNumber(string name) => IsCallOfHistory(name)
+        || (name.Split('.') is [_, _] parts && parts.All(part => part.Length > 0 && part.All(char.IsAsciiDigit)));
+
+    /// <summary>Whether a name from the trace is that of a call of a scenario's history.</summary>
+    public static bool IsCallOfHistory(string name) => name.StartsWith('#');
+
+    /// <summary>Notes that the running operation makes a call of a history, which tells its outcome.</summary>
+    /// <returns>The incident of that operation; null if none runs.</returns>
+    public static Incident? Claim()
+    {
+        _current.Value?.HasCall = true;
+        return _current.Value?.Incident;
+    }
 
     protected override void Strike()
     {
@@ -33,8 +47,16 @@ internal sealed class RepeatedOperation(
         World.Trace.Incident = incident;
         scheduler.Record(scheduler.Current, TraceKind.Client, _lane, number, $"calls {_lane}.{number} {name}");
         World.Trace.Incident = null;
+        var traced = _current.Value = World.Trace.IsRecording ? new Traced(incident) : null;
         await operation(node.Platform!, choose);
         Ended++;
-        scheduler.Record(scheduler.Current, TraceKind.Client, _lane, -number, $"done  {_lane}.{number} {name}");
+        // After a timeout, "done" would read as a success.
+        var verb = traced is { HasCall: true } ? "ends " : "done ";
+        scheduler.Record(scheduler.Current, TraceKind.Client, _lane, -number, $"{verb} {_lane}.{number} {name}");
+    }
+
+    private sealed record Traced(Incident? Incident)
+    {
+        public bool HasCall { get; set; }
     }
 }

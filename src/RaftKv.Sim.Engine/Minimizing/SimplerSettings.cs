@@ -9,6 +9,10 @@ internal static class SimplerSettings
     public static IEnumerable<Func<Schedule, ScenarioSettings>> StepsOf(Scenario scenario) =>
     [
         Faults(old => old with { Drop = Ratio.Zero, Duplicate = Ratio.Zero, Reorder = Ratio.Zero, Break = Ratio.Zero }),
+        Messages(old => old with { Drop = Ratio.Zero }),
+        Messages(old => old with { Duplicate = Ratio.Zero }),
+        Messages(old => old with { Late = Ratio.Zero }),
+        Messages(old => old with { Delay = TimeSpan.Zero }),
         Shorter,
         .. scenario.SimplifyingSteps.Select(step => (Func<Schedule, ScenarioSettings>)(old => step(old.Settings))),
         Faults(old => old with { Delivery = DeliveryMode.Ordered }),
@@ -20,6 +24,9 @@ internal static class SimplerSettings
 
     private static Func<Schedule, ScenarioSettings> Faults(Func<FaultSettings, FaultSettings> step) =>
         old => old.Settings with { Faults = step(old.Settings.Faults) };
+
+    private static Func<Schedule, ScenarioSettings> Messages(Func<MessageConditions, MessageConditions> step) =>
+        Faults(old => old with { Messages = old.Messages is { } messages ? step(messages) : null });
 
     /// <summary>Ends the run soon after the last incident, so that runs without a failure are short.</summary>
     private static ScenarioSettings Shorter(Schedule old)

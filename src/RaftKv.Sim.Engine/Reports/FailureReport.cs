@@ -31,10 +31,11 @@ internal static class FailureReport
     /// <param name="escapes">The detector of this thread; null: none.</param>
     /// <param name="timeLimit">The time for all steps; null: <see cref="DefaultTimeLimit"/>.</param>
     /// <param name="isInterrupted">Whether to finish at once; null: never.</param>
+    /// <param name="command">Writes a command with its arguments; null: for a shell.</param>
     /// <returns>False when the schedule violates nothing: then nothing is written.</returns>
     public static bool Write(
         Schedule schedule, string page, EscapeDetector? escapes = null, TimeSpan? timeLimit = null,
-        Func<bool>? isInterrupted = null)
+        Func<bool>? isInterrupted = null, Func<string[], string>? command = null)
     {
         var time = new ReportTime(timeLimit ?? DefaultTimeLimit, isInterrupted);
         using var deadline = new CommandDeadline(timeLimit ?? DefaultTimeLimit);
@@ -42,13 +43,16 @@ internal static class FailureReport
             return false;
         ScheduleFile.RequireWritable(page);
         minimizer.Run(mustStop: time.BeginStep(2.0 / 3));
-        Write(minimizer, CauseFinder.Of(minimizer.Smallest, escapes)!, page, time);
+        Write(minimizer, CauseFinder.Of(minimizer.Smallest, escapes)!, page, time, command);
         return true;
     }
 
     /// <summary>Writes the page of a schedule that is reduced already.</summary>
-    public static void Write(Minimizer minimizer, CauseFinder finder, string page, ReportTime time)
+    public static void Write(
+        Minimizer minimizer, CauseFinder finder, string page, ReportTime time, Func<string[], string>? command = null)
     {
+        command ??= arguments =>
+            $"{minimizer.Original.Scenario.Command} {string.Join(' ', arguments.Select(ThisProgram.Quote))}";
         var failure = finder.Failure with { Trace = [.. finder.Failure.Trace.Where(finder.Failure.ConcernsFailure)] };
         var path = Path.ChangeExtension(page, ".json");
         var file = ScheduleFile.Of(minimizer.Smallest, finder.Failure, finder.Failure.Trace);
@@ -77,7 +81,7 @@ internal static class FailureReport
             timeline with
             {
                 OpensAt = failure.WaitStartTicks is null ? DecisiveEvents.StartOf(timeline, causeAt) : timeline.OpensAt,
-                Sections = [.. known, .. found, new("Go on", "", [.. Commands(minimizer, path, isComplete)])],
+                Sections = [.. known, .. found, new("Go on", "", [.. Commands(minimizer, path, isComplete, command)])],
             }));
     }
 
@@ -117,9 +121,8 @@ internal static class FailureReport
     /// <summary>If operations contradict each other: everything that clients did with these keys.</summary>
     private static IEnumerable<Timeline.Section> Operations(SeedResult failure)
     {
-        if (failure.Contradiction is not [var wrong, ..])
+        if (failure.Contradiction is not [{ Key: { } key }, ..])
             yield break;
-        var key = $"{wrong.Input.Key}";
         yield return new($"What clients did with {key}", "", [
             .. failure.Trace
                 .Where(line => line.Kind == TraceKind.Client && line.Text.Split(' ', ':', ',').Contains(key))
@@ -184,22 +187,19 @@ internal static class FailureReport
         }
     }
 
-    private static IEnumerable<string> Commands(Minimizer minimizer, string file, bool isComplete)
+    private static IEnumerable<string> Commands(
+        Minimizer minimizer, string file, bool isComplete, Func<string[], string> command)
     {
-        var path = ThisProgram.Quote(file);
         var original = minimizer.Original;
-        var program = original.Scenario.Command;
         if (minimizer.WasStopped)
-            yield return $"{program} minimize {path} -o {path}    # continue the reduction";
+            yield return $"{command(["minimize", file, "-o", file])}    # continue the reduction";
         if (!isComplete)
-            yield return $"{program} report {path} --time-limit 3600    # search for longer";
-        yield return $"{program} replay {path} --trace    # this run";
-        var halfway = minimizer.Failure.SimulatedTime.TotalSeconds / 2;
-        yield return string.Create(
-            CultureInfo.InvariantCulture, $"{program} debug {path} --at {halfway:F3}    # stop in it and look around");
+            yield return $"{command(["report", file, "--time-limit", "3600"])}    # search for longer";
+        yield return $"{command(["replay", file, "--trace"])}    # this run";
+        var halfway = (minimizer.Failure.SimulatedTime.TotalSeconds / 2).ToString("F3", CultureInfo.InvariantCulture);
+        yield return $"{command(["debug", file, "--at", halfway])}    # stop in it and look around";
         // On the command line, a bare seed never stands for compiled programs.
         if (original.Scenario.ReplaysBySeed && original == original.Scenario.ScheduleOf(original.Seed))
-            yield return string.Create(
-                CultureInfo.InvariantCulture, $"{program} replay {original.Seed} --trace    # the unchanged seed");
+            yield return $"{command(["replay", $"{original.Seed}", "--trace"])}    # the unchanged seed";
     }
 }

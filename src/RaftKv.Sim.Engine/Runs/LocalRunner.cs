@@ -8,16 +8,16 @@ internal sealed class LocalRunner(Func<ulong, Schedule> scheduleOf) : ISeedRunne
 {
     private readonly EscapeDetector _escapes = new();
 
+    /// <summary>Chooses the seeds that run again, besides those that the scenario chooses.</summary>
+    public Func<ulong, bool> AlsoRepeats { get; init; } = _ => false;
+
     public SeedResult Run(ulong seed)
     {
         var schedule = scheduleOf(seed);
         var result = schedule.Run(escapes: _escapes) with { Seed = seed };
-        if (result.Verdict != SeedVerdict.Passed || !schedule.Scenario.IsReplayed(seed))
-            return result;
-        var traced = schedule.Run(TextWriter.Null, _escapes);
-        return traced.TraceHash == result.TraceHash
-            ? result
-            : SeedResult.Broken(seed, $"the seed runs differently with a trace: {traced.Violation ?? "it passes"}");
+        return result.Verdict == SeedVerdict.Passed && (schedule.Scenario.IsReplayed(seed) || AlsoRepeats(seed))
+            ? RepeatedSeeds.Check(schedule, result, _escapes)
+            : result;
     }
 
     public void Dispose() => _escapes.Dispose();

@@ -1,5 +1,4 @@
 using System.Text.Json.Serialization;
-using RaftKv.Linearizability;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
@@ -76,8 +75,11 @@ internal sealed record SeedResult
     /// <summary>The properties of a <see cref="ProgramTest"/> whose condition was true at least once.</summary>
     public IReadOnlyList<string> ReachedProperties { get; init; } = [];
 
-    /// <summary>The programs' assertions that must be true in some seed, and whether each was in this one.</summary>
+    /// <summary>The conditions that must be true in some seed, and whether each was in this one.</summary>
     public OrderedDictionary<string, bool> Assertions { get; init; } = [];
+
+    /// <summary>Whether the settings allow faults of single messages; null if the run has sent none.</summary>
+    public bool? HasMessageFaults { get; init; }
 
     /// <summary>One count for each service that has a previous build.</summary>
     public IReadOnlyList<DeploymentCount> Deployments { get; init; } = [];
@@ -105,12 +107,9 @@ internal sealed record SeedResult
     /// <summary>The <see cref="MessagesInFlight"/> at the violation, if the trace was recorded.</summary>
     public IReadOnlyList<TraceLine> InFlight { get; init; } = [];
 
-    /// <summary>
-    /// The smallest set of operations that contradict each other, if the history is not linearizable and the trace was
-    /// recorded.
-    /// </summary>
+    /// <summary>The smallest set of calls that contradict each other, if a history is not linearizable.</summary>
     [JsonIgnore]
-    public IReadOnlyList<Operation<KvInput, KvOutput>> Contradiction { get; init; } = [];
+    public IReadOnlyList<WrongCall> Contradiction { get; init; } = [];
 
     /// <summary>The states of the nodes, oldest first, if the trace was recorded.</summary>
     public IReadOnlyList<StateChange> States { get; init; } = [];

@@ -1,4 +1,3 @@
-using RaftKv.Linearizability;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
@@ -8,9 +7,9 @@ namespace RaftKv.Sim.Timelines;
 internal static class TimelineOperations
 {
     public static IEnumerable<Timeline.Operation> Of(
-        IReadOnlyList<TraceLine> lines, string[] hosts, long end,
-        IReadOnlyList<Operation<KvInput, KvOutput>> contradiction)
+        IReadOnlyList<TraceLine> lines, string[] hosts, long end, IReadOnlyList<WrongCall> contradiction)
     {
+        var repeated = new Dictionary<Incident, string>();
         var open = new Dictionary<string, (int Lane, long Ticks, string Text)>(StringComparer.Ordinal);
         foreach (var line in lines.Where(line => line.Kind == TraceKind.Client))
         {
@@ -21,6 +20,8 @@ internal static class TimelineOperations
             if (verb == "calls")
             {
                 open[name] = (Array.IndexOf(hosts, line.Node), line.TimeTicks, rest);
+                if (line.Incident is { } incident)
+                    ShowOnlyCallsOfHistory(incident, name);
             }
             else if (open.Remove(name, out var call))
             {
@@ -32,14 +33,21 @@ internal static class TimelineOperations
         foreach (var (name, call) in open)
             yield return Ended(name, call, end, call.Text, "waits");
 
+        // The calls that a repeated operation makes say more than its name.
+        void ShowOnlyCallsOfHistory(Incident incident, string name)
+        {
+            if (!RepeatedOperation.IsCallOfHistory(name))
+                repeated[incident] = name;
+            else if (repeated.Remove(incident, out var outer))
+                open.Remove(outer);
+        }
+
         string Caller(string name, int lane) =>
             RepeatedOperation.IsNumber(name) && lane >= 0 ? $"{hosts[lane]}:" : name;
 
         Timeline.Operation Ended(
             string name, (int Lane, long Ticks, string Text) call, long to, string text, string outcome) =>
             new(call.Lane, Timeline.Micros(call.Ticks), to, $"{Caller(name, call.Lane)} {text}", outcome,
-                // HistoryClock may have moved a call by some ticks.
-                contradiction.Any(wrong => wrong.Call - call.Ticks is >= 0 and < TimeSpan.TicksPerMicrosecond
-                    && name.StartsWith($"c{wrong.Client}.", StringComparison.Ordinal)));
+                IsWrong: contradiction.Any(wrong => wrong.Name == name));
     }
 }

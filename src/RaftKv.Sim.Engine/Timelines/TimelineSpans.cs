@@ -14,6 +14,13 @@ internal static class TimelineSpans
             if (what is null)
                 continue;
             var at = Timeline.Micros(line.TimeTicks);
+            // A lasting partition may take several links down, each with a line of its own.
+            if (begins && what == "partition" && open.TryGetValue((lane, what), out var begun) && begun.From == at)
+            {
+                open[(lane, what)] = (at, $"{begun.Text}; {line.Text}");
+                continue;
+            }
+
             foreach (var ended in open.Keys.Where(key => Ends(line, lane, what, key)).ToList())
             {
                 open.Remove(ended, out var before);

@@ -7,9 +7,6 @@ internal sealed class Datagram(
     private const long AtHost = 0;
     private const long AtProcess = 1;
 
-    /// <summary>Multiples of the usual delay of a late message. The longest outlasts most time-outs.</summary>
-    private static readonly int[] _lateFactors = [1, 8, 64];
-
     private readonly long _sentTicks = scheduler.NowTicks;
 
     /// <summary>The line that its delivery would have in the trace.</summary>
@@ -19,28 +16,18 @@ internal sealed class Datagram(
             SentTicks = _sentTicks,
         };
 
+    private bool IsAdversarial => sender.Fabric.Options.Mode == DeliveryMode.Adversarial;
+
     /// <summary>Draws the faults of the link, and schedules the arrivals.</summary>
     public void Send()
     {
         if (!link.IsUp)
-        {
             Lose();
-            return;
-        }
-
-        // Both delays are always drawn, so that a plan without one fault keeps the choices for other messages.
-        var latency = link.DrawLatency();
-        var lateness = DrawLateness();
-        var conditions = link.Conditions;
-        var isRepeated = HasTrouble("duplicate", conditions.Duplicate, "arrives twice");
-        var isLost = HasTrouble("drop", conditions.Drop, "is lost");
-        var isLate = HasTrouble("reorder", conditions.Reorder, "is late");
-        if (isRepeated)
-            scheduler.After(latency + lateness, null, this, AtHost);
-        if (isLost)
-            Lose();
+        // A message of a host to itself passes no network.
+        else if (link.Conditions.Messages is { } faults && sender != receiver && !IsAdversarial)
+            Send(link.Fates.Draw(link, faults));
         else
-            scheduler.After(isLate ? latency + lateness : latency, null, this, AtHost);
+            SendByDeliveryMode();
     }
 
     public override void Fire(long argument)
@@ -54,6 +41,7 @@ internal sealed class Datagram(
         var passage = link.Admit(null, this, AtHost);
         if (passage == Passage.Held)
             return;
+        link.Fates.InFlight--;
         if (passage == Passage.Free && receiver.Loop is { } loop)
             scheduler.Enqueue(new Work(loop, this, null, AtProcess));
         else
@@ -64,17 +52,56 @@ internal sealed class Datagram(
 
     public override string ToString() => $"{sender} -> {receiver}  {message}";
 
-    private TimeSpan DrawLateness()
+    private void Send(MessageFate fate)
     {
-        var factor = _lateFactors[link.Choose.Choose("how late", _lateFactors.Length)];
-        return link.Choose.Exponential("reorder delay", link.Conditions.ReorderDelayMean) * factor;
+        if (scheduler.Trace.IsRecording)
+        {
+            Tell(fate.Repeat, "arrives twice");
+            Tell(fate.Loss, "is lost");
+            Tell(fate.Late, $"is late, and takes {Seconds.Duration(fate.Delay)}");
+        }
+
+        if (fate.Repeat is not null)
+            ArriveAfter(fate.DelayOfCopy);
+        if (fate.Loss is null)
+            ArriveAfter(fate.Delay);
+        else
+            Lose();
+    }
+
+    private void SendByDeliveryMode()
+    {
+        // Both delays are always drawn, so that a plan without one fault keeps the choices for other messages.
+        var latency = link.DrawLatency();
+        var lateness = link.DrawLateness(link.Choose);
+        var conditions = link.Conditions;
+        var isRepeated = HasTrouble("duplicate", conditions.Duplicate, "arrives twice");
+        var isLost = HasTrouble("drop", conditions.Drop, "is lost");
+        var isLate = HasTrouble("reorder", conditions.Reorder, "is late");
+        if (isRepeated)
+            ArriveAfter(latency + lateness);
+        if (isLost)
+            Lose();
+        else
+            ArriveAfter(isLate ? latency + lateness : latency);
     }
 
     private bool HasTrouble(string trouble, Ratio probability, string effect)
     {
         var text = scheduler.Trace.IsRecording ? $"{effect} ({message})" : effect;
-        return sender.Fabric.Options.Mode == DeliveryMode.Adversarial
-            && link.HasTrouble(trouble, probability, sender.Name, receiver.Name, text);
+        return IsAdversarial && link.HasTrouble(trouble, probability, sender.Name, receiver.Name, text);
+    }
+
+    private void Tell(Incident? fault, string effect)
+    {
+        if (fault is { } incident)
+            link.Tell(incident, sender.Name, receiver.Name, $"{effect} ({message})");
+    }
+
+    private void ArriveAfter(TimeSpan delay)
+    {
+        link.Fates.InFlight++;
+        scheduler.After(delay, null, this, AtHost);
     }
 
     private void Deliver()
@@ -82,7 +109,7 @@ internal sealed class Datagram(
         sender.Fabric.CountDelivery(bytes: 0);
         var size = isHeartbeat ? TraceLine.HeartbeatSize : 0;
         scheduler.Record(receiver.Loop, TraceKind.Deliver, link.To, size, $"from {sender}, {message}", _sentTicks);
-        receiver.MessageHandler?.Invoke(sender, message);
+        receiver.Receive(sender, message);
     }
 
     private void Lose() => scheduler.Record(sender.Loop, TraceKind.Lose, link.To, 0, $"to {receiver}, {message}");

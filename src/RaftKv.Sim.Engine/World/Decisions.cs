@@ -32,6 +32,10 @@ internal sealed class Decisions(ulong seed, Incidents? incidents = null, ulong n
     public IDecisions Stream(in Incident incident) => new DecisionStream(
         this, SplitMix64.Mix(SeedOf(incident.Concern, incident.Lane)) + (ulong)incident.Number);
 
+    /// <summary>Like the stream of an incident, but for its delays: the noise changes these choices.</summary>
+    public IDecisions Noise(in Incident incident) => new DecisionStream(
+        this, SplitMix64.Mix(~SeedOf(incident.Concern, incident.Lane) ^ noise) + (ulong)incident.Number);
+
     /// <summary>Replaces all choices from now on, to run another future from the present state.</summary>
     /// <param name="future">Determines the new choices; not 0.</param>
     public void DrawAnew(ulong future) => Future = future;

@@ -6,6 +6,9 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     /// <summary>A message never waits longer for its turn, so a repaired link is soon fast again.</summary>
     private const long LongestQueueTicks = TimeSpan.TicksPerSecond;
 
+    /// <summary>Multiples of the usual delay of a late message. The longest outlasts most time-outs.</summary>
+    private static readonly int[] _lateFactors = [1, 8, 64];
+
     private readonly Lane _lane = Lanes.Links[(from << 8) | to];
     private int _troubles;
     private long _busyUntilTicks;
@@ -53,6 +56,9 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     /// <summary>The random choices of this link.</summary>
     public IDecisions Choose { get; } = decisions.Stream(Lanes.Links[(from << 8) | to]);
 
+    /// <summary>The faults of its messages without a connection.</summary>
+    public MessageFates Fates => field ??= new(scheduler, decisions, Lanes.Services.Messages[_lane.Number]);
+
     /// <summary>Holds arriving messages back.</summary>
     public void Hold() => IsHeld = true;
 
@@ -90,6 +96,13 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     {
         if (DrawTrouble(what, probability) is not { } incident)
             return false;
+        Tell(incident, sender, receiver, effect);
+        return true;
+    }
+
+    /// <summary>Tells in the trace what a fault does to a message.</summary>
+    public void Tell(Incident incident, string sender, string receiver, string effect)
+    {
         if (scheduler.Trace.IsRecording)
             scheduler.Trace.Add(new TraceLine(
                 scheduler.NowTicks, null, TraceKind.Fault, $"a message from {sender} to {receiver} {effect}")
@@ -97,7 +110,6 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
                 Event = scheduler.EventCount - 1,
                 Incident = incident,
             });
-        return true;
     }
 
     /// <summary>Lets a message use the bandwidth after those before it.</summary>
@@ -114,12 +126,22 @@ internal sealed class Link(Scheduler scheduler, int from, int to, LinkConditions
     }
 
     /// <summary>Draws the delay of a message.</summary>
-    public TimeSpan DrawLatency()
+    public TimeSpan DrawLatency() => DrawLatency(Choose);
+
+    /// <inheritdoc cref="DrawLatency()"/>
+    public TimeSpan DrawLatency(IDecisions choose)
     {
-        var latency = ExtraLatency + Conditions.LatencyLeast + Choose.Exponential("jitter", Conditions.JitterMean);
-        return Choose.Chance("straggler", Conditions.Straggler)
-            ? latency + Choose.Exponential("straggler delay", Conditions.StragglerDelayMean)
+        var latency = ExtraLatency + Conditions.LatencyLeast + choose.Exponential("jitter", Conditions.JitterMean);
+        return choose.Chance("straggler", Conditions.Straggler)
+            ? latency + choose.Exponential("straggler delay", Conditions.StragglerDelayMean)
             : latency;
+    }
+
+    /// <summary>Draws the additional delay of a late message without a connection.</summary>
+    public TimeSpan DrawLateness(IDecisions choose)
+    {
+        var factor = _lateFactors[choose.Choose("how late", _lateFactors.Length)];
+        return choose.Exponential("reorder delay", Conditions.ReorderDelayMean) * factor;
     }
 }
 

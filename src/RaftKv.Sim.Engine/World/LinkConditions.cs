@@ -32,6 +32,9 @@ public sealed record LinkConditions
     /// <summary>Mean of the additional delay of a message that can be overtaken.</summary>
     public TimeSpan ReorderDelayMean { get; init; } = TimeSpan.FromMilliseconds(20);
 
+    /// <summary>The faults of messages without a connection; null: none.</summary>
+    internal MessageConditions? Messages { get; init; }
+
     /// <summary>The bandwidth; 0: it has no limit.</summary>
     internal int BytesPerSecond { get; init; }
 

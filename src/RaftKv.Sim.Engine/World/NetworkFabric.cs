@@ -61,6 +61,9 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     /// <summary>The number of messages that reached a node.</summary>
     public long MessageCount { get; private set; }
 
+    /// <summary>Whether a node has sent a message without a connection.</summary>
+    public bool HasDatagrams { get; set; }
+
     /// <summary>Called with the receiving host and its end of the connection, just before bytes arrive.</summary>
     internal Action<int, SimConnection>? Arriving { get; set; }
 

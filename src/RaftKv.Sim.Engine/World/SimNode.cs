@@ -7,7 +7,7 @@ namespace RaftKv.Sim.World;
 /// A host with one process, which is a server or a client. Clock, storage and links belong to the host and survive a
 /// crash of the process. Each start creates a new incarnation of the process with its own loop.
 /// </summary>
-public sealed class SimNode
+public sealed partial class SimNode
 {
     private readonly Scheduler _scheduler;
     private readonly NetworkFabric _fabric;
@@ -86,8 +86,8 @@ public sealed class SimNode
     public Func<Exception, bool>? FaultHandler { get; set; }
 
     /// <summary>
-    /// Called on the node's loop with the sender and the message, for each <see cref="Send"/> that arrives. It stays
-    /// set after a crash.
+    /// Called on the node's loop with the sender and the message, for each <see cref="Send"/> that arrives and has no
+    /// handler of <c>On</c>. It stays set after a crash.
     /// </summary>
     public Action<SimNode, object>? MessageHandler { get; set; }
 
@@ -144,6 +144,7 @@ public sealed class SimNode
         Crashing?.Invoke(isPowerLoss);
         _needsBoot = isPowerLoss;
         _loop = null;
+        _mailbox = null;
         _fabric.SetHostUp(Index, !isPowerLoss);
         loop.Stop();
         Time.Detach();
@@ -181,9 +182,9 @@ public sealed class SimNode
     }
 
     /// <summary>
-    /// Sends an object to another node's <see cref="MessageHandler"/>, without a connection. Messages may overtake each
-    /// other. One is lost if the link or the receiver is down. With <see cref="DeliveryMode.Adversarial"/>, it may also
-    /// be dropped, arrive twice, or arrive seconds late.
+    /// Sends an object to a handler of another node, without a connection. Messages may overtake each other. One is
+    /// lost if the link or the receiver is down. With <see cref="FaultKinds.Messages"/> or
+    /// <see cref="DeliveryMode.Adversarial"/>, it may also be dropped, arrive twice, or arrive seconds late.
     /// </summary>
     /// <param name="receiver">A host of the same world.</param>
     /// <param name="message">
@@ -199,6 +200,7 @@ public sealed class SimNode
             throw new ArgumentException($"{receiver} is a host of another world.", nameof(receiver));
         if (_loop is not { IsCurrent: true })
             throw new InvalidOperationException($"{Name} can send only from its own loop. Use {nameof(Post)}.");
+        _fabric.HasDatagrams = true;
         new Datagram(_scheduler, _fabric.Link(Index, receiver.Index), this, receiver, message, isHeartbeat).Send();
     }
 

@@ -69,6 +69,29 @@ public sealed class SimWorld
     public SimNode AddNode(string name, Action<NodePlatform> boot) =>
         AddNode(name, boot, new SimStorage(Scheduler, Decisions.Stream(Lanes.Disks[_nodes.Count])));
 
+    /// <summary>Adds a host whose program gets its own node, for messages and requests.</summary>
+    /// <param name="name">A unique name. The host has the addresses "name" and "name:anything".</param>
+    /// <param name="boot">
+    /// The program. It runs on the loop of each new incarnation. An exception counts as unhandled by the node.
+    /// </param>
+    public SimNode AddNode(string name, Func<SimNode, NodePlatform, Task> boot)
+    {
+        ArgumentNullException.ThrowIfNull(boot);
+        var index = _nodes.Count;
+        return AddNode(name, async platform => await boot(_nodes[index], platform));
+    }
+
+    /// <summary>Adds several hosts with the same program.</summary>
+    /// <param name="name">The beginning of their names: "server" gives "server1", "server2" and so on.</param>
+    /// <param name="count">The number of hosts.</param>
+    /// <param name="boot">The program, as for a single host; null: they only run what they are given later.</param>
+    public IReadOnlyList<SimNode> AddNodes(string name, int count, Func<SimNode, NodePlatform, Task>? boot = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
+        boot ??= static (_, _) => Task.CompletedTask;
+        return [.. Enumerable.Range(1, count).Select(number => AddNode($"{name}{number}", boot))];
+    }
+
     /// <summary>Adds a host with a given disk, so that a test can inject disk faults.</summary>
     internal SimNode AddNode(string name, Action<NodePlatform> boot, IStorageDevice storage)
     {

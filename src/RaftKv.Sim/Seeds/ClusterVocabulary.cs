@@ -19,7 +19,7 @@ internal sealed partial class ClusterVocabulary : Vocabulary
         """;
 
     public override IReadOnlyList<MessageKindName> MessageKinds =>
-        [new("append", "entries"), new("vote", "votes"), new("snapshot", "snapshots")];
+        [new("append", "entries"), new("vote", "votes"), new("snapshot", "snapshots"), new("read", "reads")];
 
     public override string KindOf(string message)
     {
@@ -27,6 +27,7 @@ internal sealed partial class ClusterVocabulary : Vocabulary
             : Has(" vote") || Has("stand for election") ? "vote"
             : Has("append entr") || Has("has entries") || Has("refuses: ") ? "append"
             : Has("snapshot") ? "snapshot"
+            : Has("before I read") || Has("read after entry") || Has("what to read") ? "read"
             : "beat";
 
         bool Has(string words) => message.Contains(words, StringComparison.Ordinal);

@@ -34,9 +34,10 @@ public static class FrameText
             ? $"#{frame.Correlation} {$"{command.Operation} {command.Key}".TrimEnd()}, client {command.ClientId} "
               + $"request {command.RequestId}"
             : error,
-        FrameKind.Response => ReplyCodec.TryRead(frame.Body, out var reply, out var error)
+        // A response does not name its service, and only those of the store have a status.
+        FrameKind.Response => ReplyCodec.TryRead(frame.Body, out var reply, out _)
             ? $"#{frame.Correlation} {reply.Status}"
-            : error,
+            : $"#{frame.Correlation} response",
         FrameKind.Rejection => $"#{frame.Correlation} rejected",
         _ => frame.Kind.ToString(),
     };

@@ -62,18 +62,6 @@ public sealed class FailureMessageTests
     }
 
     [Fact]
-    public void A_violated_history_is_explained_with_times_in_seconds()
-    {
-        Operation<KvInput, KvOutput>[] history =
-        [
-            new(1, KvInput.Put("k0", "1.1 "), KvOutput.Done, 10_000_000, 20_000_000),
-            new(2, KvInput.Get("k0"), KvOutput.Read(null), 30_000_000, 42_345_678),
-        ];
-        Assert.Contains(
-            "between 3.0000000 s and 4.2345678 s", HistoryText.Explain(history, 1000), StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void A_failure_that_is_found_late_ends_the_trace_where_it_happened()
     {
         var world = new SimWorld(1, new WorldOptions { RecordsTrace = true });

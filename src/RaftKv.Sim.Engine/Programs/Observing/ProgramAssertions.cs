@@ -42,8 +42,11 @@ internal sealed class ProgramAssertions
         return violation;
     }
 
-    public SeedResult AddTo(SeedResult result) =>
-        result with { Assertions = new(_expected), Exception = result.Exception ?? _stack };
+    public SeedResult AddTo(SeedResult result) => result with
+    {
+        Assertions = new(_expected.UnionBy(result.Assertions, assertion => assertion.Key)),
+        Exception = result.Exception ?? _stack,
+    };
 
     private static string Text(JsonElement owner, string name) =>
         owner.ValueKind == JsonValueKind.Object && owner.TryGetProperty(name, out var value) ? $"{value}" : "";

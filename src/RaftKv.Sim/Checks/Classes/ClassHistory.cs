@@ -113,11 +113,10 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         Operation<Call, KvResult>[] history =
             [.. _calls.Union(_logged).Where(call => call.Result is not null
                 || call.Position is not null).Select(OperationOf)];
-        var verdict = Checker.Check(this, history, HistoryBudget.Budget).Verdict;
-        if (verdict == Verdict.Unknown)
-            run.Undecided = HistoryBudget.Exceeded;
-        if (verdict == Verdict.Illegal)
-            run.Fail("linearizability", $"{Checker.Explain(this, history, HistoryBudget.Budget)?.Sentence}");
+        if (run.World.Failure is not null || LinearizabilityCheck.FindViolation(run, this, history) is not { } found)
+            return;
+        var calls = found.Core.Select(index => new WrongCall(history[index].Input.Name, history[index].Client));
+        run.FailAtAnswer(found.At, LinearizabilityCheck.Property, found.Sentence, calls);
     }
 
     public bool Step(int state, Call input, Outcome<KvResult> outcome, out int next)
@@ -166,6 +165,9 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     internal sealed class Call(int client, KvRequest request, string text, long calledAt)
     {
         public int Client => client;
+
+        /// <summary>Its name in the trace, such as <c>c1.7</c>.</summary>
+        public string Name => text.Split(' ')[0];
 
         public KvRequest Request => request;
 

@@ -1,4 +1,3 @@
-using RaftKv.Diagnostics;
 using RaftKv.Linearizability;
 
 namespace RaftKv.Sim.Checks;
@@ -9,33 +8,32 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class CheckedHistory(ScenarioRun run)
 {
-    private static readonly KvModel _model = new();
-
     private readonly HistoryRecorder<KvInput, KvOutput> _history = new();
     private readonly HistoryClock _clock = new(run.World.Scheduler);
     private readonly RevisionOrder _revisions = new();
 
-    /// <summary>The smallest set of operations that contradict each other, if the run is traced.</summary>
-    public IReadOnlyList<Operation<KvInput, KvOutput>> Contradiction { get; private set; } = [];
+    /// <summary>The numbers that the Clerks have given their operations. The trace names them so.</summary>
+    private readonly Dictionary<(int Client, long Call, KvInput Input), long> _numbers = [];
 
     /// <summary>Returns an observer that records the operations of a client, and passes them to the model.</summary>
     public HistoryObserver ObserverOf(int client, CheckedCalls model) =>
-        new(_history, _clock, _revisions, run.World.Scheduler, client) { Model = model };
+        new(_history, _clock, _revisions, run.World.Scheduler, client)
+        {
+            Model = model,
+            Called = run.IsTraced ? (input, time, number) => _numbers[(client, time, input)] = number : null,
+        };
 
     /// <summary>Ends the trace at the first answer that no order of the operations explains.</summary>
     public void Judge()
     {
         var history = _history.ToHistory();
-        var verdict = Checker.Check(_model, history, HistoryBudget.Budget).Verdict;
-        if (verdict == Verdict.Unknown)
-            run.Undecided = HistoryBudget.Exceeded;
-        if (verdict != Verdict.Illegal)
+        var model = new KvModel { Failed = _history.Discarded() };
+        if (LinearizabilityCheck.FindViolation(run, model, history) is not { } found)
             return;
-        var scheduler = run.World.Scheduler;
-        var at = Checker.FirstImpossibleReturn(_model, history, HistoryBudget.Budget) ?? scheduler.NowTicks;
-        var reason = HistoryText.Explain(history, HistoryBudget.Steps, _history.Discarded());
-        scheduler.FailEarlier(at, new InvariantViolationException("linearizability", reason));
-        if (run.IsTraced && Checker.Explain(_model, history, HistoryBudget.Budget) is { } explanation)
-            Contradiction = [.. explanation.Core.Select(index => history[index])];
+        var calls =
+            from call in found.Core.Select(index => history[index])
+            let number = _numbers.GetValueOrDefault((call.Client, call.Call, call.Input))
+            select new WrongCall($"c{call.Client}.{number}", call.Client, call.Input.Key);
+        run.FailAtAnswer(found.At, LinearizabilityCheck.Property, HistoryText.WithoutPadding(found.Sentence), calls);
     }
 }

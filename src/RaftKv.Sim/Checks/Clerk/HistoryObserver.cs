@@ -17,6 +17,9 @@ internal sealed class HistoryObserver(
     /// <summary>Compares the answers with the model; null: the history has all of them.</summary>
     public CheckedCalls? Model { get; init; }
 
+    /// <summary>Gets the input, the time and the Clerk's number of each call in the history.</summary>
+    public Action<KvInput, long, long>? Called { get; init; }
+
     /// <summary>The number of operations that ended without an answer.</summary>
     public int UnknownOutcomes { get; private set; }
 
@@ -26,9 +29,7 @@ internal sealed class HistoryObserver(
             scheduler.Current, TraceKind.Client, client, (long)operation.Kind,
             $"calls {Words(operation)}{How(operation)}");
         Model?.Invoked(operation);
-        var call = IsInHistory(operation)
-            ? history.Call(client, HistoryNotation.Input(operation.Request), clock.Call())
-            : 0;
+        var call = IsInHistory(operation) ? RecordCall(operation) : 0;
         _open.Add(operation.Number, new OpenOperation(call, scheduler.NowTicks, revisions.Begin()));
     }
 
@@ -90,6 +91,13 @@ internal sealed class HistoryObserver(
 
     private static string How(ClerkOperation operation) =>
         operation.Request.IsReadOnly ? $" {HistoryText.Of(operation.Consistency)}" : "";
+
+    private int RecordCall(ClerkOperation operation)
+    {
+        var (input, time) = (HistoryNotation.Input(operation.Request), clock.Call());
+        Called?.Invoke(input, time, operation.Number);
+        return history.Call(client, input, time);
+    }
 
     private string Words(ClerkOperation operation) =>
         $"c{client}.{operation.Number} {HistoryText.Of(operation.Request)}";

@@ -1,11 +1,10 @@
 using System.Text.RegularExpressions;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
-using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>Describes operations and violated histories, for the trace and for failure messages.</summary>
+/// <summary>Describes operations, for the trace and for failure messages.</summary>
 internal static partial class HistoryText
 {
     private static readonly KvModel _model = new();
@@ -27,22 +26,8 @@ internal static partial class HistoryText
         _ => "stale",
     };
 
-    /// <summary>Explains why no order of the operations gives the recorded answers.</summary>
-    /// <param name="history">The operations.</param>
-    /// <param name="steps">The checker's budget.</param>
-    /// <param name="failed">The calls that were reported as failed, and are not in the history.</param>
-    public static string Explain(
-        IReadOnlyList<Operation<KvInput, KvOutput>> history, long steps,
-        IReadOnlyList<Operation<KvInput, KvOutput>>? failed = null)
-    {
-        var model = new KvModel { Failed = failed ?? [] };
-        return Checker.Explain(model, history, new Budget { Steps = steps }, Seconds.Moment) is { } explanation
-            ? WithoutPadding(explanation.Sentence)
-            : "no order of the operations explains the answers";
-    }
-
     /// <summary>Long values consist of blanks for the most part.</summary>
-    private static string WithoutPadding(string text) => Blanks().Replace(text, " ");
+    public static string WithoutPadding(string text) => Blanks().Replace(text, " ");
 
     [GeneratedRegex(" {2,}")]
     private static partial Regex Blanks();

@@ -217,7 +217,6 @@ internal sealed class ClerkWorkload : IWorkload
     {
         Operations = Calls.Sum(calls => calls.Count),
         UnknownOperations = Calls.Sum(calls => calls.UnknownOutcomes),
-        Contradiction = _histories.Find(history => history.Contradiction.Count > 0)?.Contradiction ?? [],
     };
 
     private static async Task<bool> IsServedAsync(Task call)

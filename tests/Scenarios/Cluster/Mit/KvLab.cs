@@ -6,6 +6,7 @@ using RaftKv.Linearizability;
 using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Server;
+using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;

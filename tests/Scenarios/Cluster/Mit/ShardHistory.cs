@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
+using RaftKv.Sim;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 

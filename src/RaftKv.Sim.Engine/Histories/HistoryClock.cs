@@ -1,6 +1,6 @@
 using RaftKv.Sim.World;
 
-namespace RaftKv.Sim.Checks;
+namespace RaftKv.Sim;
 
 /// <summary>
 /// The times in a history. The checker takes two operations for concurrent if one returns at the time at which the

@@ -1,0 +1,14 @@
+namespace RaftKv.Sim;
+
+/// <summary><see cref="Scenario.Run"/> has failed.</summary>
+public sealed class ScenarioException : Exception
+{
+    internal ScenarioException(ulong? seed, string? property, string message)
+        : base(message) => (Seed, Property) = (seed, property);
+
+    /// <summary>The seed; null if all seeds together have missed a <see cref="ScenarioRun.Sometimes"/>.</summary>
+    public ulong? Seed { get; }
+
+    /// <summary>The name of the violated property; null if the seed has got no verdict.</summary>
+    public string? Property { get; }
+}
