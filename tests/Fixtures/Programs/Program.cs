@@ -99,6 +99,8 @@ internal static class Program
                 return await GuardedMain.RunAsync(args[3], int.Parse(args[4]));
             case "complains":
                 return await Workers.ComplainAsync(int.Parse(args[3]));
+            case "history":
+                return Histories.Write(args[3]);
             case "hashes":
                 return Workers.Hash();
             case "callbacks":

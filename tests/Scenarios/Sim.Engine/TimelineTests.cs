@@ -41,6 +41,7 @@ public sealed class TimelineTests
                     or MessageKind.TimeoutNow => "vote",
                 MessageKind.AppendEntries or MessageKind.AppendReply => "append",
                 MessageKind.InstallSnapshot or MessageKind.SnapshotReply => "snapshot",
+                MessageKind.ReadIndex or MessageKind.ReadIndexReply => "read",
                 _ => "beat",
             },
             _result.Vocabulary.KindOf($"{message}")));
@@ -52,7 +53,8 @@ public sealed class TimelineTests
         Assert.Superset(new HashSet<string> { "append", "beat", "client", "vote" }, kinds);
         var page = TimelinePage.Of(_timeline);
         Assert.All(
-            kinds.Append("snapshot"), kind => Assert.Contains($".message.{kind}{{", page, StringComparison.Ordinal));
+            kinds.Union(["snapshot", "read"]),
+            kind => Assert.Contains($".message.{kind}{{", page, StringComparison.Ordinal));
     }
 
     [Fact]

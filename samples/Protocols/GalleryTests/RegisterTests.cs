@@ -1,0 +1,11 @@
+using RaftKv.Sim;
+using Xunit;
+
+namespace Samples;
+
+public sealed class RegisterTests
+{
+    // Change this to false, and the test fails with a stale read.
+    [Fact]
+    public void The_register_is_linearizable() => new ScenarioTest(new Register(writesBack: true).Simulate).Run(1, 200);
+}

@@ -1,0 +1,108 @@
+using System.Text.RegularExpressions;
+using RaftKv.Sim;
+using Samples;
+using Xunit;
+using static RaftKv.Parts.Sim.Engine.SmallScenarios;
+
+namespace RaftKv.Parts.Sim.Engine;
+
+/// <summary>A scenario runs as a unit test, which throws what a user needs to go on.</summary>
+public sealed class ScenarioRunTests
+{
+    [Fact]
+    public void A_failure_has_its_seed_its_property_its_faults_a_report_and_the_way_to_repeat_it()
+    {
+        var shop = new ShopScenario(flushesFirst: false);
+
+        var failure = Assert.Throws<ScenarioException>(() => shop.Run());
+
+        Assert.Equal((2UL, "no confirmed order is lost"), (failure.Seed, failure.Property));
+        Assert.Matches(
+            @"(?s)^seed 2 failed: no confirmed order is lost: .*shop: the power failed.*call Run\(2, 2\)", failure.Message);
+        var page = TakeReport(failure);
+        Assert.Matches(@"RunCommandLine\(\[&quot;replay&quot;, &quot;2&quot;, &quot;--trace&quot;\]\)", page);
+        Assert.DoesNotContain("testhost", page, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_exception_of_a_node_comes_with_its_stack()
+    {
+        var test = Calm(run => run.RunWithFaults(run.World.AddNode("a", _ => Stumble())));
+
+        var failure = Assert.Throws<ScenarioException>(() => test.Run(5, 9));
+
+        TakeReport(failure);
+        Assert.Matches("(?s)^seed 5 failed: no unhandled exception: .*Stumble.*without any fault", failure.Message);
+
+        static void Stumble() => throw new InvalidOperationException();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void State_that_seeds_share_fails_the_test_even_if_it_changes_only_a_message(bool changesTiming)
+    {
+        var shared = 0;
+        var test = Calm(run => run.RunWithFaults(run.World.AddNode("a", async (node, _) =>
+        {
+            var number = Interlocked.Increment(ref shared);
+            await Task.Delay(Ms(changesTiming ? number : 1), node.Time);
+            node.Send(node, $"number {number}");
+        })));
+
+        var failure = Assert.Throws<ScenarioException>(() => test.Run(7, 7));
+
+        Assert.Equal((7UL, "determinism"), (failure.Seed, failure.Property));
+        Assert.Matches("(?s)static field.*\n 1 .*number 2\n 2 .*number 3\n", failure.Message);
+        Assert.Contains("seed 1 failed: determinism", test.Sweep(1).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_condition_that_no_seed_reaches_fails_the_test_without_a_seed()
+    {
+        var test = Calm(run => run.Sometimes("pigs fly", () => run.Seed == 4));
+
+        test.Run(1, 4);
+        var failure = Assert.Throws<ScenarioException>(() => test.Run(1, 3));
+
+        Assert.Equal((null, "pigs fly"), (failure.Seed, failure.Property));
+    }
+
+    [Fact]
+    public void An_undecided_seed_fails_the_test()
+    {
+        var test = Calm(run => run.Undecided = HistoryBudget.Exceeded);
+
+        var failure = Assert.Throws<ScenarioException>(() => test.Run(1, 1));
+
+        Assert.StartsWith("seed 1 undecided: linearizability", failure.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_async_scenario_is_refused_because_nobody_would_see_its_end() =>
+        Assert.Throws<ArgumentException>(() => new ScenarioTest(async _ => await Task.Yield()));
+
+    [Fact]
+    public void A_slow_system_gets_as_many_faults_over_a_longer_time()
+    {
+        var (usual, slow) = (new ScenarioTest(_ => { }), new ScenarioTest(_ => { }) { TimeScale = Ms(5000) });
+
+        Assert.All(Enumerable.Range(1, 10).Select(seed => (ulong)seed), seed =>
+        {
+            var (before, after) = (usual.ScheduleOf(seed).Settings.Faults, slow.ScheduleOf(seed).Settings.Faults);
+            Assert.Equal(
+                (before.Duration * 10, before.PartitionEvery * 10, before.TimeScale * 10),
+                (after.Duration, after.PartitionEvery, after.TimeScale));
+        });
+    }
+
+    /// <summary>Reads and deletes the report that a failure names.</summary>
+    private static string TakeReport(ScenarioException failure)
+    {
+        var path = Regex.Match(failure.Message, "The report is (.*)").Groups[1].Value;
+        var page = File.ReadAllText(path);
+        File.Delete(path);
+        File.Delete(Path.ChangeExtension(path, ".json"));
+        return page;
+    }
+}
