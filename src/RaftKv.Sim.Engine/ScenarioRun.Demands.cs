@@ -32,7 +32,8 @@ public sealed partial class ScenarioRun
     {
         ArgumentNullException.ThrowIfNull(model);
         var history = new ScenarioHistory<TInput, TOutput>(
-            this, model.Describe, operations => LinearizabilityCheck.FindViolation(this, model, operations));
+            this, model.Describe,
+            operations => LinearizabilityCheck.FindViolation(this, model, operations, isUsersModel: true));
         _histories.Add(history);
         return history;
     }

@@ -50,7 +50,7 @@ public record ScenarioSettings
         _ => Convert.ToString(value, CultureInfo.InvariantCulture) ?? "",
     };
 
-    /// <summary>Gives each fault of messages a line of its own, so that a report can name the one that matters.</summary>
+    /// <summary>Gives each fault of messages a line of its own, so that a report can name a single one.</summary>
     private static IEnumerable<(string Name, object? Value)> Unfold((string Name, object? Value) setting) =>
         setting.Value is MessageConditions messages
             ? PropertiesOf(messages).Select(each => ($"{setting.Name}.{each.Name}", each.Value))

@@ -1,5 +1,7 @@
 using System.Globalization;
 using System.Text.RegularExpressions;
+using Labs.Commands;
+using Labs.Simulation;
 using Xunit;
 
 namespace Labs.Tests;
@@ -135,6 +137,21 @@ public sealed class VerdictTests
 
         Assert.Matches($@"\nc\d\.\d+ Get .: called at {Time}, n\d answered "".*"" at {Time}, done at {Time}", verdict);
         Assert.Matches(@"Get .: .*; (not committed|committed at index .*, only after the answer)", verdict);
+    }
+
+    [Fact]
+    public void The_debugger_stops_before_the_impossible_answer_although_the_run_goes_on()
+    {
+        var solution = Student.Edit((Waits,
+            "else if (request.Operation == KvOperation.Get) Host.Answer(request, ValueOf(request.Key)); " + Waits));
+        var (seed, violation) = solution.Judge("5", seeds: 100).Findings[0];
+        var answered = Regex.Match(violation, @"first impossible answer \(at ([\d.]+) s\)").Groups[1].Value;
+        var stops = new List<Call>();
+
+        Breakpoint.Run(Stages.Named("5"), solution, $"{seed}", at: null, TextWriter.Null, stops.Add);
+
+        var end = double.Parse(answered, CultureInfo.InvariantCulture);
+        Assert.InRange(Assert.Single(stops).At.TotalSeconds, end - 1, end);
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public sealed class Election(bool flushesVotes)
         void Elected(Vote vote)
         {
             if (!leaders.TryAdd(vote.Term, vote.Candidate) && leaders[vote.Term] != vote.Candidate)
-                run.Fail("a term has one leader", $"{leaders[vote.Term]} and {vote.Candidate} have won term {vote.Term}");
+                run.Fail("a term has one leader", $"{leaders[vote.Term]} and {vote.Candidate} lead term {vote.Term}");
         }
     }
 

@@ -23,7 +23,7 @@ public sealed class FileReplacement(bool flushesDirectory)
         {
             var version = (await LoadAsync(platform.Disk))?.Version ?? 0;
             if (version < confirmed)
-                run.Fail("a confirmed version stays", $"version {confirmed} was confirmed, but a restart finds {version}");
+                run.Fail("a confirmed version stays", $"version {confirmed} was confirmed, but {version} is left");
 
             var isSaving = false;
             node.Serve<Configuration>(async next =>

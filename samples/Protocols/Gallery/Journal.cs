@@ -50,7 +50,7 @@ public sealed class Journal<T>
             _failure = failure;
         }
 
-        // The disk reports a failed write to one flush only. Others may end before the process does, and must fail, too.
+        // Only one flush reports a failed write. Others may end before the process does, and must fail, too.
         if (_failure is not null)
             throw _failure;
     }
@@ -68,7 +68,8 @@ public sealed class Journal<T>
         return line.Length > ChecksumLength && line.StartsWith(ChecksumOf(line[ChecksumLength..^1])) ? line : [];
     }
 
-    private static byte[] ChecksumOf(ReadOnlySpan<byte> json) => Encoding.ASCII.GetBytes($"{Crc32.HashToUInt32(json):x8}");
+    private static byte[] ChecksumOf(ReadOnlySpan<byte> json) =>
+        Encoding.ASCII.GetBytes($"{Crc32.HashToUInt32(json):x8}");
 }
 
 public static class Journal

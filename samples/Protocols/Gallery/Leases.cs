@@ -8,7 +8,7 @@ public sealed class Leases(bool usesMonotonicClock)
 {
     private static readonly TimeSpan _term = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Simulated clocks run at half to double speed, so a holder trusts less than a quarter of the term.</summary>
+    /// <summary>Clocks may run at half to double speed, so a holder trusts less than a quarter of the term.</summary>
     private static readonly TimeSpan _trusted = TimeSpan.FromMilliseconds(120);
 
     private sealed record Acquire(string Holder);

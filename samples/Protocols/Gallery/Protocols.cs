@@ -4,7 +4,7 @@ namespace Samples;
 
 public static class Protocols
 {
-    /// <summary>Creates the scenario of each protocol: with its mistake for true, and in its correct form for false.</summary>
+    /// <summary>Creates the scenario of each protocol, with or without its mistake.</summary>
     public static OrderedDictionary<string, Func<bool, Action<ScenarioRun>>> All { get; } = new()
     {
         ["register"] = hasMistake => new Register(writesBack: !hasMistake).Simulate,

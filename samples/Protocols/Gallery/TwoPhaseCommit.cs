@@ -28,7 +28,8 @@ public sealed class TwoPhaseCommit(bool logsDecision)
         var outcomes = new Dictionary<ulong, bool?>();
         IReadOnlyList<SimNode> shards = [];
         var coordinator = run.World.AddNode("coordinator", (node, platform) => CoordinateAsync(node, platform, shards));
-        shards = run.World.AddNodes("shard", 2, (node, platform) => RunShardAsync(node, platform, coordinator, Decided));
+        shards = run.World.AddNodes(
+            "shard", 2, (node, platform) => RunShardAsync(node, platform, coordinator, Decided));
         var client = run.World.AddNode("client", _ => { });
         run.Repeat("transaction", client, TimeSpan.FromMilliseconds(200), async (_, _) =>
             client.Send(coordinator, new Begin()));

@@ -21,8 +21,9 @@ public sealed class MistakeTests
     {
         var test = new ScenarioTest(Protocols.All[name](true));
 
-        var found = Regex.Match(Run(test, "sweep", "--stop-after", "1", "--reports", "0"), @"seed (\d+) failed: (.*?):");
+        var sweep = Run(test, "sweep", "--stop-after", "1", "--reports", "0");
 
+        var found = Regex.Match(sweep, @"seed (\d+) failed: (.*?):");
         Assert.Equal(property, found.Groups[2].Value);
         Assert.Matches(fault, Run(test, "minimize", found.Groups[1].Value, "-o", $"{name}.json"));
     }

@@ -10,6 +10,14 @@ internal static class HistoryBudget
 
     public static Budget Budget { get; } = new() { Steps = Steps };
 
+    /// <summary>The model of a user may have large states, and each thread of a sweep checks a history.</summary>
+    public static Budget OfUsersModel { get; } = Budget with { MemoryBytes = 1L << 30 };
+
     /// <summary>The reason why a seed is undecided.</summary>
     public static string Exceeded => $"linearizability: undecided after {Steps} steps";
+
+    /// <summary>The same for <see cref="OfUsersModel"/>, with what the user can do.</summary>
+    public static string ExceededByUsersModel =>
+        $"linearizability: undecided within {Steps} steps and 1 GiB. Calls without a return make the search long. Let "
+        + "equal requests have equal inputs, give the model IsReadOnly and Touch, or start fewer operations.";
 }

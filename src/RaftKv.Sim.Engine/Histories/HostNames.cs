@@ -7,7 +7,7 @@ namespace RaftKv.Sim;
 /// <summary>Puts the names of hosts into the checker's sentences, which know clients only by their numbers.</summary>
 internal static partial class HostNames
 {
-    /// <summary>The number of a caller that is no host. It is so large that a model's own text does not have it.</summary>
+    /// <summary>The number of a caller that is no host. It is so large that no model's own text has it.</summary>
     private const int Scenario = 1_987_650_000;
 
     /// <summary>Returns the client's number of a host; null stands for the scenario's own code.</summary>

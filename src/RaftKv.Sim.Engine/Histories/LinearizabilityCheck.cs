@@ -17,16 +17,17 @@ internal static class LinearizabilityCheck
     /// <param name="model">The sequential specification.</param>
     /// <param name="history">The operations.</param>
     /// <param name="printTime">Prints a time of the history; null: it is one of a <see cref="HistoryClock"/>.</param>
+    /// <param name="isUsersModel">Whether a scenario has brought the model.</param>
     /// <returns>Null if the history is linearizable or undecided.</returns>
     public static HistoryViolation? FindViolation<TState, TInput, TOutput>(
         ScenarioRun run, IModel<TState, TInput, TOutput> model, IReadOnlyList<Operation<TInput, TOutput>> history,
-        Func<long, string>? printTime = null)
+        Func<long, string>? printTime = null, bool isUsersModel = false)
         where TInput : notnull
     {
-        var budget = HistoryBudget.Budget;
+        var budget = isUsersModel ? HistoryBudget.OfUsersModel : HistoryBudget.Budget;
         var verdict = Checker.Check(model, history, budget).Verdict;
         if (verdict == Verdict.Unknown)
-            run.Undecided = HistoryBudget.Exceeded;
+            run.Undecided = isUsersModel ? HistoryBudget.ExceededByUsersModel : HistoryBudget.Exceeded;
         if (verdict != Verdict.Illegal)
             return null;
 

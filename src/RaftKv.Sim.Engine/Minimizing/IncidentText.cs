@@ -10,8 +10,7 @@ internal static class IncidentText
 
     public static string Of(PlannedIncident planned, IEnumerable<TraceLine> lines, Vocabulary vocabulary)
     {
-        // The calls of a history say more than the name of the operation that makes them.
-        var parts = (lines.Any(IsOfHistory) ? lines.Where(IsOfHistory) : lines).Where(line => line.Kind is not (
+        var parts = lines.Where(line => line.Kind is not (
                 TraceKind.Node or TraceKind.State or TraceKind.Deliver or TraceKind.Connection or TraceKind.Failure))
             .Select(line => (Ms: (line.TimeTicks - planned.AtTicks) / TimeSpan.TicksPerMillisecond, Text: Words(line)))
             .Distinct().ToArray();
@@ -31,15 +30,11 @@ internal static class IncidentText
         return string.Join("; ", told) + (parts.Length > MaxParts ? "; …" : "");
     }
 
-    private static bool IsOfHistory(TraceLine line) =>
-        line.Kind == TraceKind.Client && Split(line) is [_, var name, _] && RepeatedOperation.IsCallOfHistory(name);
-
-    private static string[] Split(TraceLine line) => line.Text.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries);
-
     private static string Words(TraceLine line) => line.Kind switch
     {
-        TraceKind.Client when IsOfHistory(line) && Split(line) is [not "calls" and var verb, _, var outcome] =>
-            $"{verb}: {outcome}",
+        TraceKind.Client when line.Text.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries)
+            is [var verb, var name, var call] && RepeatedOperation.IsCallOfHistory(name) =>
+            verb == "calls" ? $"calls {call}" : $"{verb}: {call}",
         TraceKind.Client when line.Text.Split(' ', 3) is ["calls", var name, var operation]
             && RepeatedOperation.IsNumber(name) => $"{line.Node}: {operation}",
         TraceKind.Client or TraceKind.Fault or TraceKind.Membership or TraceKind.CutOff or TraceKind.Partition =>

@@ -3,8 +3,9 @@ using RaftKv.Sim.Timelines;
 namespace RaftKv.Sim.Reports;
 
 /// <summary>
-/// Chooses the part of a run that a report shows first: the cause, and the last exchange of messages before the
-/// failure. Runs mostly wait, so a picture of everything would squeeze those events into a few pixels.
+/// Chooses the part of a run that a report shows first: the cause, the operations that contradict each other, and the
+/// last exchange of messages before the failure. Runs mostly wait, so a picture of everything would squeeze those
+/// events into a few pixels.
 /// </summary>
 internal static class DecisiveEvents
 {
@@ -21,6 +22,7 @@ internal static class DecisiveEvents
     {
         var firstIncident = timeline.OpensAt ?? 0;
         var start = Math.Min(StartOfLastExchange(timeline) ?? firstIncident, causeAt ?? timeline.End);
+        start = timeline.Operations.Where(each => each.IsWrong).Select(each => each.From).Append(start).Min();
         return IsTooEarly(firstIncident, start, timeline.End) ? start : Math.Min(start, firstIncident);
     }
 

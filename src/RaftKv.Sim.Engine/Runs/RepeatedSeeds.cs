@@ -2,7 +2,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
 
-/// <summary>Runs some seeds again, to find code that makes choices of its own. No failure of such code repeats.</summary>
+/// <summary>Runs some seeds again to find code that is not deterministic, whose failures would not repeat.</summary>
 internal static class RepeatedSeeds
 {
     public const string Property = "determinism";

@@ -1,6 +1,6 @@
 namespace RaftKv.Programs;
 
-/// <summary>Clients that write a history to a relative path. Equal times are those of code that takes no time.</summary>
+/// <summary>Clients that write a history to a relative path, with a call at the time of an answer.</summary>
 internal static class Histories
 {
     private const string Put = """{"c":1,"f":"put","k":"x","v":"1","t":[0,5]}""";

@@ -73,7 +73,11 @@ public sealed class LivenessTests
             run.RunWithFaults(servers);
 
             bool[] Links(IEnumerable<SimNode> senders, IEnumerable<SimNode> receivers) =>
-                [.. senders.SelectMany(_ => receivers, (one, other) => run.World.Network.Link(one.Index, other.Index).IsUp)];
+            [
+                .. from sender in senders
+                   from receiver in receivers
+                   select run.World.Network.Link(sender.Index, receiver.Index).IsUp,
+            ];
         });
 
         Assert.All(Enumerable.Range(1, 40), seed => Assert.Null(scenario.Trace((ulong)seed).Violation));

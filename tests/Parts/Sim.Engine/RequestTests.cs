@@ -89,7 +89,8 @@ public sealed class RequestTests
         server.Start();
 
         Assert.Null(Await(() => _client.AskAsync<Answer>(server, new Question(1), Ms(300))));
-        Assert.Contains(_world.TraceLines, line => line.EndsWith("not called Serve<Question>", StringComparison.Ordinal));
+        Assert.Contains(
+            _world.TraceLines, line => line.EndsWith("not called Serve<Question>", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -18,7 +18,8 @@ public sealed class ScenarioRunTests
 
         Assert.Equal((2UL, "no confirmed order is lost"), (failure.Seed, failure.Property));
         Assert.Matches(
-            @"(?s)^seed 2 failed: no confirmed order is lost: .*shop: the power failed.*call Run\(2, 2\)", failure.Message);
+            @"(?s)^seed 2 failed: no confirmed order is lost: .*shop: the power failed.*call Run\(2, 2\)",
+            failure.Message);
         var page = TakeReport(failure);
         Assert.Matches(@"RunCommandLine\(\[&quot;replay&quot;, &quot;2&quot;, &quot;--trace&quot;\]\)", page);
         Assert.DoesNotContain("testhost", page, StringComparison.Ordinal);

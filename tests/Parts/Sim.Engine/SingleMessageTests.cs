@@ -87,7 +87,8 @@ public sealed class SingleMessageTests
     {
         var pingPong = Calm(run =>
         {
-            var nodes = run.World.AddNodes("n", 2, async (node, _) => node.On<string>((from, ball) => node.Send(from, ball)));
+            var nodes = run.World.AddNodes("n", 2, async (node, _) =>
+                node.On<string>((from, ball) => node.Send(from, ball)));
             run.StartAll();
             nodes[0].Post(() => nodes[0].Send(nodes[1], "ball"));
             run.World.RunUntil(() => run.World.Network.MessageCount > 200_000, Ms(300));

@@ -29,6 +29,10 @@ public class FrameTests
     }
 
     [Fact]
+    public void A_trace_does_not_call_the_response_of_another_service_malformed() =>
+        Assert.Equal("#7 response", FrameText.Describe(Encode([0, 0, 1, 2], FrameKind.Response, 7)));
+
+    [Fact]
     public void A_frame_that_is_split_in_two_arrives_whole()
     {
         byte[] body = [.. Enumerable.Range(0, 100).Select(i => (byte)i)];

@@ -1,4 +1,7 @@
+using System.Text.RegularExpressions;
 using RaftKv.Rigs;
+using RaftKv.Sim;
+using RaftKv.Sim.Minimizing;
 using Samples;
 using Xunit;
 
@@ -14,5 +17,21 @@ public sealed class SampleFailureTests
         Assert.Contains(
             $"seed 2 failed: {result.Violation}\n", Repository.Read("docs/test/simulator.md"),
             StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_register_needs_the_faults_that_its_page_shows()
+    {
+        var minimizer = Minimizer.Of(new ScenarioTest(new Register(writesBack: false).Simulate).ScheduleOf(3))!;
+        minimizer.Run();
+        var failure = minimizer.Smallest.Run(TextWriter.Null);
+
+        var shown = Regex.Matches(Repository.Read("docs/test/scenario.md"), @"(?m)^ +[\d.]+ s  (.*)$");
+
+        Assert.NotEmpty(shown);
+        var incidents = ScheduleFile.Of(minimizer.Smallest, failure, failure.Trace).Incidents!;
+        Assert.Subset(
+            incidents.Select(line => line.What).ToHashSet(),
+            shown.Select(line => line.Groups[1].Value).ToHashSet());
     }
 }

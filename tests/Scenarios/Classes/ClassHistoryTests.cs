@@ -43,6 +43,8 @@ public sealed class ClassHistoryTests
 
         _history.Judge(new InstanceState(_server));
         Assert.Equal(property, _run.World.Failure?.Property);
+        Assert.Equal(property == "linearizability", _run.Result().Contradiction.Count > 0);
+        Assert.All(_run.Result().Contradiction, call => Assert.Matches(@"^c(1\.1|2\.2)$", call.Name));
     }
 
     private static KvRequest RequestOf(string name, params object[] arguments) =>

@@ -92,6 +92,28 @@ public sealed class WhatHappenedTests : IDisposable
     }
 
     [Fact]
+    public void The_picture_marks_the_operations_of_Clerks_that_contradict_each_other()
+    {
+        var scenario = new Scripted(run =>
+        {
+            var history = new RaftKv.Sim.Checks.CheckedHistory(run);
+            var observer = history.ObserverOf(1, null!);
+            KvRequest[] requests = [KvRequest.Get("y"), KvRequest.Put("x", "1"u8.ToArray()), KvRequest.Get("x")];
+            foreach (var operation in requests.Select((request, number) => new ClerkOperation(number + 5, request)))
+            {
+                observer.Invoked(operation);
+                observer.Completed(operation, new KvResult(KvStatus.Ok) { Revision = operation.Number });
+            }
+
+            history.Judge();
+        });
+
+        var operations = Timeline.Of(scenario.ScheduleOf(1).Run(TextWriter.Null)).Operations;
+
+        Assert.Equal(["c1.6", "c1.7"], operations.Where(each => each.IsWrong).Select(each => each.Text[..4]));
+    }
+
+    [Fact]
     public void A_report_shows_the_lost_entry_above_the_picture()
     {
         NodeLogEntry first = new(1, 1, "start"), lost = new(2, 1, "x = 1"), other = new(2, 2, "y = 2");
