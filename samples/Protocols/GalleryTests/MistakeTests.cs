@@ -17,7 +17,7 @@ public sealed class MistakeTests
     [InlineData("lease", "only the owner works", "wall clock jumps")]
     [InlineData("commit", "all shards decide alike", "coordinator: the (power failed|process died)")]
     [InlineData("rename", "a confirmed version stays", "not flushed: the name configuration")]
-    public void The_mistake_is_found_with_the_fault_that_it_needs(string name, string property, string fault)
+    public void MistakeIsFoundWithItsFault(string name, string property, string fault)
     {
         var test = new ScenarioTest(Protocols.All[name](true));
 
@@ -30,7 +30,7 @@ public sealed class MistakeTests
 
     [Theory]
     [MemberData(nameof(Names))]
-    public void The_correct_form_passes(string name) => new ScenarioTest(Protocols.All[name](false)).Run(1, 200);
+    public void CorrectFormPasses(string name) => new ScenarioTest(Protocols.All[name](false)).Run(1, 200);
 
     private static string Run(Scenario scenario, params string[] command)
     {

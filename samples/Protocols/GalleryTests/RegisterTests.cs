@@ -7,5 +7,5 @@ public sealed class RegisterTests
 {
     // Change this to false, and the test fails with a stale read.
     [Fact]
-    public void The_register_is_linearizable() => new ScenarioTest(new Register(writesBack: true).Simulate).Run(1, 200);
+    public void RegisterIsLinearizable() => new ScenarioTest(new Register(writesBack: true).Simulate).Run(1, 200);
 }

@@ -10,6 +10,7 @@ using RaftKv.Sim.Faults;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
+using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
 

@@ -116,7 +116,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         if (run.World.Failure is not null || LinearizabilityCheck.FindViolation(run, this, history) is not { } found)
             return;
         var calls = found.Core.Select(index => new WrongCall(history[index].Input.Name, history[index].Client));
-        run.FailAtAnswer(found.At, LinearizabilityCheck.Property, found.Sentence, calls);
+        run.FailAtAnswer(found.At, "linearizability", found.Sentence, calls);
     }
 
     public bool Step(int state, Call input, Outcome<KvResult> outcome, out int next)

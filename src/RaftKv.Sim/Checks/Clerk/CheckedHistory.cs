@@ -34,6 +34,6 @@ internal sealed class CheckedHistory(ScenarioRun run)
             from call in found.Core.Select(index => history[index])
             let number = _numbers.GetValueOrDefault((call.Client, call.Call, call.Input))
             select new WrongCall($"c{call.Client}.{number}", call.Client, call.Input.Key);
-        run.FailAtAnswer(found.At, LinearizabilityCheck.Property, HistoryText.WithoutPadding(found.Sentence), calls);
+        run.FailAtAnswer(found.At, "linearizability", HistoryText.WithoutPadding(found.Sentence), calls);
     }
 }
