@@ -65,7 +65,7 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
             return;
         HistoryCall<TInput, TOutput>[] core = [.. violation.Core.Select(index => calls[index])];
         var details = _explain?.Invoke(core) ?? HostNames.In(violation.Sentence, _run.World);
-        _run.FailAtAnswer(violation.At, _property, details, core.Select(call => new WrongCall(
+        _run.FailAtAnswer(violation.At, new(_property, details), core.Select(call => new WrongCall(
             call.Name, call.Operation.Client, call.Input is KvInput input ? input.Key : null)));
     }
 

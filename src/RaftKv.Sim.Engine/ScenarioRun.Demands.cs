@@ -163,12 +163,12 @@ public sealed partial class ScenarioRun
     /// Ends the run and its trace at an impossible answer. This replaces any other failure, except for an earlier
     /// answer in another history.
     /// </summary>
-    internal void FailAtAnswer(long atTicks, string property, string details, IEnumerable<WrongCall> contradiction)
+    internal void FailAtAnswer(long atTicks, InvariantViolationException failure, IEnumerable<WrongCall> calls)
     {
         if (_impossibleAnswerTicks <= atTicks)
             return;
-        (_impossibleAnswerTicks, _contradiction) = (atTicks, [.. contradiction]);
-        World.Scheduler.FailEarlier(atTicks, new InvariantViolationException(property, details));
+        (_impossibleAnswerTicks, _contradiction) = (atTicks, [.. calls]);
+        World.Scheduler.FailEarlier(atTicks, failure);
     }
 
     /// <summary>Judges what can only be judged when the scenario has ended.</summary>

@@ -1,5 +1,6 @@
 using RaftKv.Classes;
 using RaftKv.Consensus;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
 using RaftKv.Wire;
@@ -116,7 +117,8 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         if (run.World.Failure is not null || LinearizabilityCheck.FindViolation(run, this, history) is not { } found)
             return;
         var calls = found.Core.Select(index => new WrongCall(history[index].Input.Name, history[index].Client));
-        run.FailAtAnswer(found.At, "linearizability", found.Sentence, calls);
+        var reason = found.Sentence;
+        run.FailAtAnswer(found.At, new InvariantViolationException("linearizability", reason), calls);
     }
 
     public bool Step(int state, Call input, Outcome<KvResult> outcome, out int next)

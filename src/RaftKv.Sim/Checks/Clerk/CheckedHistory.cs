@@ -1,3 +1,4 @@
+using RaftKv.Diagnostics;
 using RaftKv.Linearizability;
 
 namespace RaftKv.Sim.Checks;
@@ -34,6 +35,7 @@ internal sealed class CheckedHistory(ScenarioRun run)
             from call in found.Core.Select(index => history[index])
             let number = _numbers.GetValueOrDefault((call.Client, call.Call, call.Input))
             select new WrongCall($"c{call.Client}.{number}", call.Client, call.Input.Key);
-        run.FailAtAnswer(found.At, "linearizability", HistoryText.WithoutPadding(found.Sentence), calls);
+        var reason = HistoryText.WithoutPadding(found.Sentence);
+        run.FailAtAnswer(found.At, new InvariantViolationException("linearizability", reason), calls);
     }
 }
