@@ -2,7 +2,6 @@ using System.Globalization;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Linearizability;
-using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using Xunit.Sdk;
