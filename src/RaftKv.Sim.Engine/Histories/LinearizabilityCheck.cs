@@ -37,7 +37,7 @@ internal static class LinearizabilityCheck
         int[] called = [.. Enumerable.Range(0, history.Count).Where(index => history[index].Call <= at)];
         var known = Array.ConvertAll(called, index => AsKnownAt(at, history[index]));
         return Checker.Explain(model, known, budget, printTime ?? Seconds.Moment) is { } explanation
-            ? new(at, [.. explanation.Core.Select(index => called[index])], explanation.Sentence)
+            ? new(at, [.. explanation.Excerpt.Select(index => called[index])], explanation.Sentence)
             : new(at, [], "no order of the operations explains the answers");
     }
 
@@ -48,6 +48,6 @@ internal static class LinearizabilityCheck
 
 /// <summary>Why a history is not linearizable.</summary>
 /// <param name="At">The time of the first impossible answer.</param>
-/// <param name="Core">The operations that contradict each other, as indexes into the history.</param>
+/// <param name="Core">The few operations that show the contradiction, as indexes into the history.</param>
 /// <param name="Sentence">The explanation in words.</param>
 internal sealed record HistoryViolation(long At, IReadOnlyList<int> Core, string Sentence);

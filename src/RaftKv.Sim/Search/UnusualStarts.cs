@@ -64,11 +64,8 @@ internal static class UnusualStarts
             voters: 2, new(At: 1, TimeOut, 1), new(At: 1, TimeOut, 2), new(Calm, TimeOut, 1), new(Calm, TimeOut, 2))
             with { HasSlowDisks = true, PreVoters = 0, QuorumCheckers = 0 },
 
-        // A leader removes its only follower during a transfer, for which its slow disk has allowed much time.
-        Of(
-            voters: 2, new(Calm, SlowDisk, 1, For: 40), new(Calm, Write, 1, Count: 1),
-            new(Calm + 41, SlowDisk, 1, For: 40), new(Calm + 41, Write, 1, Count: 1),
-            new(Calm + 83, Remove, 1, 2), new(Calm + 83, Transfer, 1, 2), new(Calm + 86, Die, 2)),
+        // A leader removes its only follower during a transfer, which a busy link prolongs.
+        Of(voters: 2, Ask(Remove, 2), Ask(Transfer, 2), new(Calm + 3, Die, 2), new(Calm + 100, BusyLink, 1, 2)),
 
         // A leader with leases has lost a link, and its disk hangs. So it commits nothing, and keeps its quorum.
         Of(
