@@ -2,7 +2,6 @@ using System.Globalization;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Linearizability;
-using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using Xunit.Sdk;
@@ -191,7 +190,7 @@ internal abstract class Lab
         var budget = new Budget { Steps = CheckerSteps };
         var verdict = Checker.Check(new KvModel(), history, budget).Verdict;
         if (verdict == Verdict.Illegal)
-            Fail($"linearizability: {HistoryText.Explain(history, CheckerSteps)}");
+            Fail($"linearizability: {Checker.Explain(new KvModel(), history, budget, Seconds.Moment)?.Sentence}");
         if (verdict != Verdict.Linearizable)
             Fail($"linearizability: {verdict} after {CheckerSteps} steps");
     }

@@ -32,6 +32,9 @@ internal static class IncidentText
 
     private static string Words(TraceLine line) => line.Kind switch
     {
+        TraceKind.Client when line.Text.Split(' ', 3, StringSplitOptions.RemoveEmptyEntries)
+            is [var verb, var name, var call] && RepeatedOperation.IsCallOfHistory(name) =>
+            verb == "calls" ? $"calls {call}" : $"{verb}: {call}",
         TraceKind.Client when line.Text.Split(' ', 3) is ["calls", var name, var operation]
             && RepeatedOperation.IsNumber(name) => $"{line.Node}: {operation}",
         TraceKind.Client or TraceKind.Fault or TraceKind.Membership or TraceKind.CutOff or TraceKind.Partition =>

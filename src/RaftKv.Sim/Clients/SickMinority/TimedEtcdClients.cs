@@ -91,7 +91,7 @@ internal sealed class TimedEtcdClients(SimWorld world, PlainCluster cluster, Ava
         }
     }
 
-    /// <summary>Waits as the client's mutex does: it watches the key before its own, and then reads the queue.</summary>
+    /// <summary>Waits as the client's mutex does: it watches the key before its own, then reads the queue.</summary>
     /// <returns>Whether it has the lock.</returns>
     public async Task<bool> WaitWithWatchAsync(int first, string name)
     {
