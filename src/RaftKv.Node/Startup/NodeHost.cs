@@ -1,6 +1,5 @@
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
-using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;

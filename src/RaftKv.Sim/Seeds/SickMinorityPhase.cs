@@ -161,7 +161,7 @@ internal sealed class SickMinorityPhase
             end();
     }
 
-    /// <summary>Asks to remove the healthy follower, which would leave the leader with one that stores nothing.</summary>
+    /// <summary>Asks to remove the healthy follower. The leader would be left with one that stores nothing.</summary>
     private void RequireRefusalOfRemoval(LogIndex? storedBefore)
     {
         var sick = _cluster.Machines[0];

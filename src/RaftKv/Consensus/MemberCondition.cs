@@ -1,6 +1,6 @@
 namespace RaftKv.Consensus;
 
-/// <summary>Whether a member can work, judged by effects. The numbers are part of the protocol and of a gauge.</summary>
+/// <summary>Whether a member can work, judged by effects. The protocol and a gauge have these numbers.</summary>
 /// <remarks>It only advises. No vote, commit or lease depends on it.</remarks>
 internal enum MemberCondition
 {

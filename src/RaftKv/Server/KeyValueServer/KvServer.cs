@@ -102,7 +102,8 @@ public sealed class KvServer : IDisposable
         _router = new CommandRouter(
             replica, machine, _reader, watcher, Class, check, upgrades, _maintenance, _requests, Queue, referral);
         _service = new KvService(node, machine, _router, Reads, Settings, Operations, () => Access);
-        _owner = new StoreOwner(options, machine, node.Memory, Memory, warnings, Settings, _maintenance, Watches, Class);
+        _owner = new StoreOwner(
+            options, machine, node.Memory, Memory, warnings, Settings, _maintenance, Watches, Class);
         machine.Upgraded += replica.Notices.Upgraded;
     }
 

@@ -28,7 +28,7 @@ internal sealed class SickLab
 
     public KvServer Leader => Cluster.Leader;
 
-    /// <summary>The follower with the lower id at the start. Without a reason, a leader would hand over to it.</summary>
+    /// <summary>The follower with the lower id. Between equals, a leader hands over to that one.</summary>
     public KvServer Sick { get; private set; } = null!;
 
     /// <summary>The other follower.</summary>

@@ -62,10 +62,10 @@ internal sealed class ReplicaCondition
 
     public bool IsCurrent => Report.Condition == MemberCondition.Current;
 
-    /// <summary>Whether clients should stay. While no member can have a leader, none would do better.</summary>
+    /// <summary>Whether clients should stay. While no member can have a leader, none does better.</summary>
     public bool Serves => IsCurrent || _isOutage;
 
-    /// <summary>Whether the replica has passed a test since its start. Until then, its state may have any age.</summary>
+    /// <summary>Whether the replica has passed a test since its start. Until then, its state has any age.</summary>
     public bool HasServed { get; private set; }
 
     /// <summary>Whether a write that a replica which is behind forwards can be expected to reach a leader.</summary>
