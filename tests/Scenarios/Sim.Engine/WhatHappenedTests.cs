@@ -10,6 +10,7 @@ using RaftKv.Sim.Faults;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
+using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
 using Xunit;
 
@@ -89,6 +90,28 @@ public sealed class WhatHappenedTests : IDisposable
         Assert.Matches(
             "a write that was reported as failed took effect: client 1 put x = \"1\", .*; client 2 read \"1\" from x",
             scenario.ScheduleOf(1).Run().Violation);
+    }
+
+    [Fact]
+    public void The_picture_marks_the_operations_of_Clerks_that_contradict_each_other()
+    {
+        var scenario = new Scripted(run =>
+        {
+            var history = new RaftKv.Sim.Checks.CheckedHistory(run);
+            var observer = history.ObserverOf(1, null!);
+            KvRequest[] requests = [KvRequest.Get("y"), KvRequest.Put("x", "1"u8.ToArray()), KvRequest.Get("x")];
+            foreach (var operation in requests.Select((request, number) => new ClerkOperation(number + 5, request)))
+            {
+                observer.Invoked(operation);
+                observer.Completed(operation, new KvResult(KvStatus.Ok) { Revision = operation.Number });
+            }
+
+            history.Judge();
+        });
+
+        var operations = Timeline.Of(scenario.ScheduleOf(1).Run(TextWriter.Null)).Operations;
+
+        Assert.Equal(["c1.6", "c1.7"], operations.Where(each => each.IsWrong).Select(each => each.Text[..4]));
     }
 
     [Fact]
