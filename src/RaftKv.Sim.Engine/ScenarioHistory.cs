@@ -63,10 +63,12 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
         var calls = _calls.FindAll(call => !call.IsDiscarded);
         if (_findViolation(calls.ConvertAll(call => call.Operation)) is not { } violation)
             return;
-        HistoryCall<TInput, TOutput>[] core = [.. violation.Core.Select(index => calls[index])];
-        var details = _explain?.Invoke(core) ?? HostNames.In(violation.Sentence, _run.World);
-        _run.FailAtAnswer(violation.At, new(_property, details), core.Select(call => new WrongCall(
-            call.Name, call.Operation.Client, call.Input is KvInput input ? input.Key : null)));
+        var details = _explain?.Invoke([.. violation.Core.Select(index => calls[index])])
+            ?? HostNames.In(violation.Sentence, _run.World);
+        var marked =
+            from call in violation.Excerpt.Select(index => calls[index])
+            select new WrongCall(call.Name, call.Operation.Client, call.Input is KvInput input ? input.Key : null);
+        _run.FailAtAnswer(violation.At, new(_property, details), marked);
     }
 
     internal long TimeOfReturn() => _clock.Return();

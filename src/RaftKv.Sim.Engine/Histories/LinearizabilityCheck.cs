@@ -37,8 +37,10 @@ internal static class LinearizabilityCheck
         int[] called = [.. Enumerable.Range(0, history.Count).Where(index => history[index].Call <= at)];
         var known = Array.ConvertAll(called, index => AsKnownAt(at, history[index]));
         return Checker.Explain(model, known, budget, printTime ?? Seconds.Moment) is { } explanation
-            ? new(at, [.. explanation.Core.Select(index => called[index])], explanation.Sentence)
-            : new(at, [], "no order of the operations explains the answers");
+            ? new(at, InHistory(explanation.Core), InHistory(explanation.Excerpt), explanation.Sentence)
+            : new(at, [], [], "no order of the operations explains the answers");
+
+        int[] InHistory(IEnumerable<int> indexes) => [.. indexes.Select(index => called[index])];
     }
 
     private static Operation<TInput, TOutput> AsKnownAt<TInput, TOutput>(
@@ -49,5 +51,6 @@ internal static class LinearizabilityCheck
 /// <summary>Why a history is not linearizable.</summary>
 /// <param name="At">The time of the first impossible answer.</param>
 /// <param name="Core">The operations that contradict each other, as indexes into the history.</param>
+/// <param name="Excerpt">The operations to mark in a picture: the core, or a few of a large one.</param>
 /// <param name="Sentence">The explanation in words.</param>
-internal sealed record HistoryViolation(long At, IReadOnlyList<int> Core, string Sentence);
+internal sealed record HistoryViolation(long At, IReadOnlyList<int> Core, IReadOnlyList<int> Excerpt, string Sentence);

@@ -116,7 +116,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
                 || call.Position is not null).Select(OperationOf)];
         if (run.World.Failure is not null || LinearizabilityCheck.FindViolation(run, this, history) is not { } found)
             return;
-        var calls = found.Core.Select(index => new WrongCall(history[index].Input.Name, history[index].Client));
+        var calls = found.Excerpt.Select(index => new WrongCall(history[index].Input.Name, history[index].Client));
         var reason = found.Sentence;
         run.FailAtAnswer(found.At, new InvariantViolationException("linearizability", reason), calls);
     }

@@ -32,7 +32,7 @@ internal sealed class CheckedHistory(ScenarioRun run)
         if (LinearizabilityCheck.FindViolation(run, model, history) is not { } found)
             return;
         var calls =
-            from call in found.Core.Select(index => history[index])
+            from call in found.Excerpt.Select(index => history[index])
             let number = _numbers.GetValueOrDefault((call.Client, call.Call, call.Input))
             select new WrongCall($"c{call.Client}.{number}", call.Client, call.Input.Key);
         var reason = HistoryText.WithoutPadding(found.Sentence);
