@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Server;
@@ -12,7 +13,11 @@ public sealed class HostedGroups<TResult>
 {
     private const string NotRunning = "the server does not run";
 
+    private static readonly TimeSpan _pauseWithoutLeader = TimeSpan.FromMilliseconds(20);
+
     private readonly GroupLeadership[] _leaderships;
+    private readonly TaskCompletionSource _startEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private volatile ExpectedServer? _expected;
     private volatile RunningNode? _node;
 
     internal HostedGroups(int count) =>
@@ -21,8 +26,97 @@ public sealed class HostedGroups<TResult>
     /// <summary>The number of groups. They are numbered from 0.</summary>
     public int Count => _leaderships.Length;
 
+    /// <summary>Submits a command at any server, with the default timeout.</summary>
+    /// <inheritdoc cref="SubmitAsync(GroupId, ReadOnlyMemory{byte}, TimeSpan?, CancellationToken)"/>
+    public Task<ProposalOutcome<TResult>> SubmitAsync(
+        GroupId group, ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        SubmitAsync(group, command, timeout: null, cancellationToken);
+
+    /// <summary>
+    /// Submits a copy of a command at any server. It waits for a leader, passes the command to it, and returns the
+    /// result of this server's state machine. The command is applied at most once. After
+    /// <see cref="ProposalStatus.Unknown"/> or a cancellation, it may still be applied.
+    /// </summary>
+    /// <param name="group">The group.</param>
+    /// <param name="command">The command.</param>
+    /// <param name="timeout">The longest wait. By default, it is ten seconds and ten election timeouts.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>
+    /// The outcome. It is <see cref="ProposalStatus.NotLeader"/> if no leader has taken the command in time, and
+    /// <see cref="ProposalStatus.Refused"/> if the leader's build cannot read it.
+    /// </returns>
+    /// <exception cref="ArgumentException">
+    /// There is no such group, the timeout is out of range, the state machine cannot read the command, or it exceeds
+    /// the size of a message.
+    /// </exception>
+    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    public async Task<ProposalOutcome<TResult>> SubmitAsync(
+        GroupId group, ReadOnlyMemory<byte> command, TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default)
+    {
+        var number = NumberOf(group);
+        var copy = command.ToArray();
+        var left = await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
+        if (_node is not { IsStopped: false } node || left <= TimeSpan.Zero)
+            return new(ProposalStatus.NotLeader, default, NodeId.None, NotRunning);
+        try
+        {
+            return await node.Machine
+                .RunAsync(_ => node.Replicas[number].SubmitOrCancelAsync(copy, left, cancellationToken))
+                .WaitAsync(cancellationToken).ConfigureAwait(false);
+        }
+        catch (ObjectDisposedException) when (node.IsStopped)
+        {
+            return new(ProposalStatus.Unknown, default, NodeId.None, NotRunning);
+        }
+    }
+
+    /// <summary>Queries the state machine at any server, with the default timeout.</summary>
+    /// <inheritdoc cref="ReadAsync(GroupId, ReadOnlyMemory{byte}, TimeSpan?, CancellationToken)"/>
+    public Task<(ReadOutcome Outcome, TResult? Answer)> ReadAsync(
+        GroupId group, ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        ReadAsync(group, query, timeout: null, cancellationToken);
+
+    /// <summary>Like <see cref="QueryAsync"/>, but it waits for a leader, and has a timeout.</summary>
+    /// <param name="group">The group.</param>
+    /// <param name="query">The query.</param>
+    /// <param name="timeout">The longest wait. By default, it is ten seconds and ten election timeouts.</param>
+    /// <param name="cancellationToken">Ends the wait.</param>
+    /// <returns>
+    /// The answer. After the timeout there is none, and the status is <see cref="ReadStatus.Busy"/> if this server
+    /// knows a leader.
+    /// </returns>
+    /// <exception cref="ArgumentException">There is no such group, or the timeout is out of range.</exception>
+    /// <exception cref="OperationCanceledException">The token was cancelled.</exception>
+    public async Task<(ReadOutcome Outcome, TResult? Answer)> ReadAsync(
+        GroupId group, ReadOnlyMemory<byte> query, TimeSpan? timeout = null,
+        CancellationToken cancellationToken = default)
+    {
+        var number = NumberOf(group);
+        var left = await WaitForStartAsync(timeout, cancellationToken).ConfigureAwait(false);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
+        deadline.CancelAfter(left);
+        try
+        {
+            while (true)
+            {
+                var read = await QueryAsync(group, query, deadline.Token).ConfigureAwait(false);
+                if (read.Outcome.Status != ReadStatus.NoLeader || _node?.Runs(number) != true)
+                    return read;
+                await Task.Delay(_pauseWithoutLeader, deadline.Token).ConfigureAwait(false);
+            }
+        }
+        catch (OperationCanceledException) when (deadline.IsCancellationRequested)
+        {
+            cancellationToken.ThrowIfCancellationRequested();
+            var leader = LeaderOf(group)?.Id ?? NodeId.None;
+            return (new ReadOutcome(leader == NodeId.None ? ReadStatus.NoLeader : ReadStatus.Busy, leader), default);
+        }
+    }
+
     /// <summary>
     /// Proposes a copy of a command. Only the leader accepts it, and any other node names the leader if it knows one.
+    /// The only voter first waits for its own election. The call has no timeout.
     /// After <see cref="ProposalStatus.Unknown"/> or a cancellation, the command may still be applied.
     /// </summary>
     /// <exception cref="ArgumentException">
@@ -99,15 +193,46 @@ public sealed class HostedGroups<TResult>
             : gained.WaitAsync(cancellationToken);
     }
 
+    /// <summary>Lets calls wait for a server that the host will start.</summary>
+    /// <param name="defaultTimeout">The timeout of a call that names none.</param>
+    /// <param name="startNow">Asks the host to start the server before its turn.</param>
+    internal void Expect(TimeSpan defaultTimeout, Action startNow) => _expected = new(defaultTimeout, startNow);
+
     /// <summary>Begins to use a node that has started. Call it on the node's loop.</summary>
     internal void Attach(LocalMachine machine, IReadOnlyList<Replica<TResult>> replicas)
     {
         _node = new RunningNode(machine, replicas);
         foreach (var (leadership, replica) in _leaderships.Zip(replicas))
             leadership.Follow(replica);
+        _startEnded.TrySetResult();
     }
 
-    internal void End() => Array.ForEach(_leaderships, leadership => leadership.End());
+    internal void End()
+    {
+        Array.ForEach(_leaderships, leadership => leadership.End());
+        _startEnded.TrySetResult();
+    }
+
+    /// <returns>The rest of the timeout.</returns>
+    private async ValueTask<TimeSpan> WaitForStartAsync(TimeSpan? timeout, CancellationToken cancellationToken)
+    {
+        if (timeout <= TimeSpan.Zero || timeout > ExpectedServer.LongestTimeout)
+            throw new ArgumentOutOfRangeException(
+                nameof(timeout), timeout, "It must be positive, and 30 days at most.");
+        cancellationToken.ThrowIfCancellationRequested();
+        if (_expected is not { } server)
+            return TimeSpan.Zero;
+        var whole = timeout ?? server.DefaultTimeout;
+        if (_startEnded.Task.IsCompleted)
+            return whole;
+
+        var since = Stopwatch.GetTimestamp();
+        server.StartNow();
+        await _startEnded.Task.WaitAsync(whole, cancellationToken)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        cancellationToken.ThrowIfCancellationRequested();
+        return TimeSpan.FromTicks(Math.Max(0, (whole - Stopwatch.GetElapsedTime(since)).Ticks));
+    }
 
     private int NumberOf(GroupId group) => group.Value >= 0 && group.Value < Count
         ? group.Value
@@ -116,5 +241,12 @@ public sealed class HostedGroups<TResult>
     private sealed record RunningNode(LocalMachine Machine, IReadOnlyList<Replica<TResult>> Replicas)
     {
         public bool IsStopped => Machine.Platform.Loop.IsStopped;
+
+        public bool Runs(int group) => !IsStopped && !Replicas[group].IsStopped;
+    }
+
+    private sealed record ExpectedServer(TimeSpan DefaultTimeout, Action StartNow)
+    {
+        public static readonly TimeSpan LongestTimeout = TimeSpan.FromDays(30);
     }
 }

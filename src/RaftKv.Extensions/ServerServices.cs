@@ -155,7 +155,9 @@ public static class ServerServices
         {
             var setup = ServerSetup.Read(section, new ServerContent(HasStore: false), provider);
             var machines = new GroupMachines<TResult>((group, platform) => create(provider, group, platform));
-            return new MachineRole<TResult>(setup, provider, name, groups, machines);
+            var role = new MachineRole<TResult>(setup, provider, name, groups, machines);
+            groups.Expect(setup.Server.Replica.Raft.CallTimeout, role.Need);
+            return role;
         });
         return services;
     }

@@ -36,10 +36,7 @@ switch (builder.Configuration["Kind"])
     default:
         builder.Services.AddAsyncStateMachine(raft, (_, _) => new Counter());
         count = async (HostedGroups<int> counter, CancellationToken aborted) =>
-        {
-            await counter.WaitForLeadershipAsync(GroupId.First, aborted);
-            return (await counter.ProposeAsync(GroupId.First, new byte[1], aborted)).Result;
-        };
+            (await counter.ProposeAsync(GroupId.First, new byte[1], aborted)).Result;
         break;
 }
 

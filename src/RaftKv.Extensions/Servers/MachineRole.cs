@@ -23,10 +23,13 @@ internal sealed class MachineRole<TResult>(
     public override bool NeedsRelease => Options.Start != ServerStart.RecoverWithDataLoss;
 
     /// <summary>
-    /// Commands reach the leader only through its program. Its web server takes no new ones from now on, but may wait
-    /// long for the running ones.
+    /// A proposal reaches the leader only through its program. Its web server takes no new ones from now on, but may
+    /// wait long for the running ones.
     /// </summary>
     public override Func<Task>? Leave => _node is null ? null : _node.HandOverAsync;
+
+    public override string? Doubt =>
+        _node?.Replicas.Select(replica => replica.Replay?.Fault).FirstOrDefault(fault => fault is not null);
 
     public override Task RecoverAsync(ServerRecovery recovery, NodePlatform platform) =>
         recovery.RecoverGroupsAsync(machines, Options.DataDirectory);

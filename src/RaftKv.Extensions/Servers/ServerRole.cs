@@ -31,6 +31,9 @@ internal abstract class ServerRole(ServerSetup setup, IServiceProvider services)
     /// <summary>What the program still lacks to serve, although the node may be healthy.</summary>
     public virtual string? Missing => null;
 
+    /// <summary>Why the state may be wrong, although the server goes on. Any thread may ask.</summary>
+    public virtual string? Doubt => null;
+
     public ServerHostOptions Options { get; } = setup.Options;
 
     public KvServerOptions Server { get; } = setup.Server;
@@ -71,5 +74,5 @@ internal abstract class ServerRole(ServerSetup setup, IServiceProvider services)
     public abstract void Dispose();
 
     /// <summary>Completes <see cref="Needed"/>. Any thread may call it.</summary>
-    protected void Need() => _needed.TrySetResult();
+    public void Need() => _needed.TrySetResult();
 }

@@ -70,7 +70,9 @@ public enum ProposalStatus : byte
     /// </summary>
     Busy,
 
-    /// <summary>The change of membership is impossible. Nothing was appended.</summary>
+    /// <summary>
+    /// The change of membership is impossible, or the leader cannot read a submitted command. Nothing was appended.
+    /// </summary>
     Refused,
 
     /// <summary>The entry was committed and applied.</summary>

@@ -70,6 +70,10 @@ internal sealed class ElectionTimer(RaftOptions options, RandomBelow random)
     public void WaitForRival(long now, long diskStretch) =>
         Deadline = now + ((Timeout + ShortestTimeout) * diskStretch);
 
+    /// <summary>Leaves the other voters the time for a few elections, even if they have the lowest priority.</summary>
+    public void WaitForAllOthers(long now, long diskStretch) =>
+        Deadline = now + (((2 * _drawnTimeout) + (ShortestTimeout * (RaftOptions.HighestPriority + 2))) * diskStretch);
+
     /// <summary>Leaves a candidate that hurries the time to ask for this server's vote.</summary>
     public void WaitForCandidate(long now) => WaitUntil(now + options.HeartbeatInterval.Ticks);
 

@@ -26,6 +26,13 @@ public interface IStateMachine<TResult>
     string? WhyUnreadable(ReadOnlyMemory<byte> command) => null;
 
     /// <summary>
+    /// Declares that <see cref="WhyUnreadable"/> refuses only formats that this build does not know, and has no limits
+    /// that a later build may tighten. Then a server stops before a committed command that it refuses, as after a
+    /// rollback. By default, it applies that command, and reports a fault.
+    /// </summary>
+    bool ChecksOnlyFormat => false;
+
+    /// <summary>
     /// Answers a query from the current state without changing it. After a read barrier, the answer is linearizable.
     /// </summary>
     /// <exception cref="InvalidDataException">The query is malformed.</exception>

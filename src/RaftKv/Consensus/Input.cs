@@ -74,6 +74,9 @@ public readonly record struct Input
     /// <summary>The kind of <see cref="SpillRead"/>.</summary>
     internal const InputKind SpillReadKind = (InputKind)18;
 
+    /// <summary>The kind of <see cref="EntryRefused"/>.</summary>
+    internal const InputKind EntryRefusedKind = (InputKind)19;
+
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -158,7 +161,7 @@ public readonly record struct Input
     /// <summary>The entries, for <see cref="SpillRead"/>.</summary>
     internal ReadOnlyMemory<LogEntry> Entries => _rest is ReadOnlyMemory<LogEntry> entries ? entries : default;
 
-    /// <summary>The term, for <see cref="LinkBusy"/>.</summary>
+    /// <summary>The term, for <see cref="LinkBusy"/> and <see cref="EntryRefused"/>.</summary>
     internal Term Term => new(_number);
 
     /// <summary>Time has passed.</summary>
@@ -198,6 +201,9 @@ public readonly record struct Input
     /// <param name="peer">The peer.</param>
     /// <param name="term">Its term, if it goes from this group's leader to a follower; otherwise zero.</param>
     internal static Input LinkBusy(NodeId peer, Term term) => new(LinkBusyKind, term.Value) { Target = peer };
+
+    /// <summary>A majority cannot read an entry that the leader of this term has sent.</summary>
+    internal static Input EntryRefused(Term term) => new(EntryRefusedKind, term.Value);
 
     /// <summary>Lets a leader append an <see cref="EntryKind.NoOp"/> with data. There is no result.</summary>
     internal static Input Mark(ReadOnlyMemory<byte> data) => new(MarkKind) { Command = data };

@@ -78,6 +78,9 @@ public enum NoticeKind : byte
     /// ticks, and another voter does not hear it.
     /// </summary>
     LeaderStalled,
+
+    /// <summary>This leader steps down because a majority cannot read one of its entries.</summary>
+    EntryRefused,
 }
 
 /// <summary>An event that should be explained to operators. It contains data only; the core formats no text.</summary>

@@ -215,6 +215,9 @@ public sealed partial class Raft
             case Input.LinkBusyKind:
                 OnLinkBusy(input.Target, input.Term);
                 break;
+            case Input.EntryRefusedKind:
+                OnEntryRefused(input.Term);
+                break;
             case Input.MarkKind:
                 OnMark(input.Command);
                 break;

@@ -97,6 +97,9 @@ public sealed record RaftOptions
     /// </summary>
     internal TimeSpan MemberCallTimeout => TimeSpan.FromSeconds(1) + (2 * ElectionTimeout);
 
+    /// <summary>How long a caller of a user's state machine waits by default. Several elections fit into it.</summary>
+    internal TimeSpan CallTimeout => TimeSpan.FromSeconds(10) + (10 * ElectionTimeout);
+
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>Checks the settings.</summary>

@@ -152,6 +152,22 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
             _dialer.Send(report.Write(_frames));
     }
 
+    /// <summary>Sends a message only on an open connection, whose protocol version is known.</summary>
+    public Delivery Send(CommandMessage message, GroupId group, IncarnationStamp stamp)
+    {
+        if (!_dialer.IsReady)
+        {
+            if (_dialer.IsUsable)
+                _dialer.DialNow();
+            return Delivery.Unreachable;
+        }
+
+        if (Version < ProtocolVersions.WithForwarding)
+            return Delivery.PeerTooOld;
+        var frame = message.Write(_frames, group, stamp);
+        return Count(_dialer.Send(frame), frame.Length) ? Delivery.Sent : Delivery.Unreachable;
+    }
+
     /// <summary>Sends an empty message to a service, if the peer is connected and has that protocol version.</summary>
     public void Notify(ServiceId service, int sinceVersion)
     {

@@ -25,6 +25,8 @@ public static class FrameText
         FrameKind.PeerMessage when frame.Route.Service == ServiceId.Reports => DiskReport.Read(frame) is { } disk
             ? FormattableString.Invariant($"disk report: surplus {disk.SurplusBytes}, shortage {disk.Shortage}")
             : "a malformed disk report",
+        FrameKind.PeerMessage when frame.Route.Service == ServiceId.Commands =>
+            $"{frame.Route.Group}: {CommandMessage.Read(frame)?.ToString() ?? "a malformed message about a command"}",
         FrameKind.PeerMessage => MessageCodec.TryRead(frame.Body, out var message, out var error)
             ? frame.Route.Group == GroupId.First ? $"{message}" : $"{frame.Route.Group}: {message}"
             : error,

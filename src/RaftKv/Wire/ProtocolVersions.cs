@@ -60,8 +60,11 @@ internal readonly record struct ProtocolVersions(int Oldest, int Newest)
     /// <summary>The first version with a <see cref="DiskReport"/>. The log does not record it.</summary>
     public const int WithReports = 10;
 
+    /// <summary>The first version with a <see cref="CommandMessage"/>. The log does not record it.</summary>
+    public const int WithForwarding = 11;
+
     /// <summary>The versions that this code supports.</summary>
-    public static ProtocolVersions Supported { get; } = new(1, WithReports);
+    public static ProtocolVersions Supported { get; } = new(1, WithForwarding);
 
     /// <summary>The highest version that both sides support; <see langword="null"/> if there is none.</summary>
     public int? CommonWith(ProtocolVersions other)

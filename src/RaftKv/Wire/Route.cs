@@ -31,6 +31,9 @@ public readonly record struct ServiceId(ushort Value)
 
     /// <summary>Takes each <see cref="DiskReport"/>. Since protocol 10.</summary>
     internal static ServiceId Reports => new(13);
+
+    /// <summary>Takes each <see cref="CommandMessage"/>. Since protocol 11.</summary>
+    internal static ServiceId Commands => new(15);
 }
 
 /// <summary>The receiver of a frame within a node.</summary>

@@ -19,7 +19,9 @@ namespace RaftKv.Sim.Clients;
 internal sealed class TallyService
 {
     private const string Property = "a proposal's outcome is true";
-    private const byte Propose = 0, Query = 1, QueryStale = 2, NoAnswer = 255;
+    private const byte Propose = 0, Query = 1, QueryStale = 2, Submit = 3, NoAnswer = 255;
+    private const int TimeoutsOfSubmission = 8;
+    private const int TimeoutsForWrites = 300;
 
     /// <summary>A few entries, so that a slow leader answers Busy, and a slow follower needs a snapshot.</summary>
     private const int SlowLogBytes = 300;
@@ -39,26 +41,33 @@ internal sealed class TallyService
 
     // The slow tally that each host has run last. It leaves its state to the next one.
     private readonly Dictionary<int, SlowMachine<int>> _slow = [];
+    private readonly Dictionary<int, Running> _running = [];
+    private readonly TallyBuilds _builds;
     private long _lastNumber;
 
     public TallyService(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
     {
         var nodes = configuration.Nodes;
         _configuration = configuration;
+        _builds = new TallyBuilds(world, configuration);
         (_world, _cluster, _nodes, _checks, _hasData) = (world, cluster, nodes, new(nodes), new bool[nodes]);
         cluster.ServerStarted += Serve;
     }
 
-    /// <summary>Says which command has run although it was refused; null if none has.</summary>
-    public (string Property, string Details)? Violation => _committed.Find(_refused.Contains) is > 0 and var number
-        ? (Property, $"command {number} was applied, although its caller was told that it never would be")
+    /// <summary>Says which command has run although it was refused, or has run twice; null if none has.</summary>
+    public (string Property, string Details)? Violation =>
+        _committed.Find(_refused.Contains) is > 0 and var number
+            ? (Property, $"command {number} was applied, although its caller was told that it never would be")
+        : _committed.CountBy(each => each).FirstOrDefault(each => each.Value > 1) is { Key: > 0 and var repeated }
+            ? (Property, $"command {repeated} was applied twice")
         : null;
 
     /// <summary>Asks the nodes in turn, until one has an answer.</summary>
     public async Task AskAsync(Job job)
     {
-        var (kind, first) = (job.Draw.Any(Propose, Propose, Query, QueryStale), job.Draw.Any(0, 1, 2));
-        job.Announce($"{(kind == Propose ? "add to" : "read")} the tally{(kind == QueryStale ? ", stale" : "")}");
+        var (kind, first) = (job.Draw.Any(Propose, Submit, Query, QueryStale), job.Draw.Any(0, 1, 2));
+        var adds = kind is Propose or Submit;
+        job.Announce($"{(adds ? "add to" : "read")} the tally{(kind == QueryStale ? ", stale" : "")}");
         for (var tries = 0; tries < _nodes; tries++)
         {
             var (number, floor) = (++_lastNumber, _committed.Count);
@@ -69,14 +78,12 @@ internal sealed class TallyService
                 var reply = await client.CallAsync(
                     _service, _group, (byte[])[kind, .. BitConverter.GetBytes(number)], job.Draw.Time(1, 4));
                 var (status, count) = ((ProposalStatus)reply.Span[0], BitConverter.ToInt32(reply.Span[1..]));
-                if (status is ProposalStatus.NotLeader or ProposalStatus.Busy or ProposalStatus.NotApplied)
-                    _refused.Add(number);
                 if (status != ProposalStatus.Applied)
                     continue;
                 job.Outcome = $": {count}";
                 job.Require(
                     count <= _committed.Count
-                        && (kind == Propose ? _committed[count - 1] == number : kind == QueryStale || count >= floor),
+                        && (adds ? _committed[count - 1] == number : kind == QueryStale || count >= floor),
                     Property, $"gets {count}; the tally went from {floor} to {_committed.Count} meanwhile");
                 return;
             }
@@ -100,6 +107,7 @@ internal sealed class TallyService
         _world.AddNode("tally reader", platform => call = AskAsync(platform)).Start();
         if (!_world.RunUntil(() => call is { IsCompletedSuccessfully: true }, patience))
             _world.Fail("progress after the faults", $"the tally has no answer: {call?.Exception?.Message}");
+        RequireWrites();
 
         async Task AskAsync(NodePlatform platform)
         {
@@ -109,68 +117,140 @@ internal sealed class TallyService
         }
     }
 
+    /// <summary>After the faults, each node must get a command applied, whether it leads or not.</summary>
+    private void RequireWrites()
+    {
+        var runs = Enumerable.Range(0, _nodes).All(host => _cluster.ServerOn(host)?.Node is { } node
+            && node.Find(_group) is { IsStopped: false } && node.Options.Versions == ProtocolVersions.Supported);
+        if (!runs || _configuration.Operations!.ChangesMembers)
+            return;
+        var deadline = _world.Now + (_configuration.ElectionTimeout * TimeoutsForWrites);
+        for (var host = 0; host < _nodes; host++)
+        {
+            var (node, status) = (_cluster.Hosts[host], ProposalStatus.Unknown);
+            var running = _running[host];
+            node.Post(async () =>
+            {
+                while ((status = await AddAsync(running, submits: true)) != ProposalStatus.Applied)
+                    await Task.Delay(_configuration.ElectionTimeout, node.Platform!.Time);
+            });
+            var patience = deadline > _world.Now ? deadline - _world.Now : TimeSpan.Zero;
+            if (!_world.RunUntil(() => status == ProposalStatus.Applied || running.Replica.IsStopped, patience))
+                _world.Fail("progress after the faults", $"a command of the tally at {node.Name} ends as {status}");
+        }
+    }
+
     private async void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)
     {
         if (host >= _nodes)
             return;
-        var members = _cluster.Addresses.Take(_nodes).Select((at, i) => new Member(new(i + 1), at, MemberRole.Voter));
-        var start = _hasData[host] ? FirstStart.Refused : FirstStart.Founds(new Configuration(members));
-        var tally = new Tally(_committed);
-        var slow = _configuration.Operations!.HasSlowTally ? CreateSlow(host, platform) : null;
-        var checks = new ReplicaChecks(_checks, _world.Scheduler, () => State().StateHash) { Group = _group };
         try
         {
-            // A tally gets few commands, so it needs frequent snapshots to have any.
-            var own = options.Replica with
-            {
-                FirstStart = start,
-                SnapshotEveryEntries = 3,
-                SnapshotLogPercent = 0,
-                TrailingEntries = 0,
-            };
-            var replica = slow is null
-                ? await server.Node.StartGroupAsync(_group, own, tally, checks)
-                : await server.Node.StartGroupAsync(
-                    _group, own with { MaxLogBytes = SlowLogBytes }, new AsyncMachine<int>(slow, platform), checks);
-            if (platform.Loop.IsStopped)
-                return;
-            _hasData[host] = true;
-            replica.Failed += failure => _cluster.Hosts[host].FaultHandler!(failure);
-            checks.Started(replica.Raft);
-            server.Node.Serve(_service, (_, request) => AnswerAsync(replica, State, request));
-            if (slow is not null)
-                replica.Background.Run(stopping => KeepBusyAsync(replica, platform.Time, stopping));
+            await StartAsync(host, server.Node, options.Replica, platform, mustBeNew: false);
+            if (!platform.Loop.IsStopped)
+                server.Node.Serve(_service, (_, request) => AnswerAsync(_running[host], request));
         }
         catch (ObjectDisposedException)
         {
             // The node was shut down in order. Its host will start it again.
         }
-
-        IStateMachine<int> State() => slow?.State ?? tally;
     }
 
-    /// <summary>The clients send too few commands for a follower to fall behind during one call.</summary>
-    private async Task KeepBusyAsync(Replica<int> replica, TimeProvider time, CancellationToken stopping)
+    private async Task StartAsync(
+        int host, RaftNode node, ReplicaOptions options, NodePlatform platform, bool mustBeNew)
     {
-        while (_world.Now < _configuration.Faults.Duration)
+        var members = _cluster.Addresses.Take(_nodes).Select((at, i) => new Member(new(i + 1), at, MemberRole.Voter));
+        var build = _builds.Start(host, mustBeNew);
+        var tally = new Tally(_committed, build);
+        var slow = _configuration.Operations!.HasSlowTally ? CreateSlow(host, build, platform) : null;
+        Replica<int>? replica = null;
+        var checks = new ReplicaChecks(_checks, _world.Scheduler, () => State().HashAfter(replica!.Applied))
+        {
+            Group = _group,
+        };
+        // A tally gets few commands, so it needs frequent snapshots to have any.
+        var own = options with
+        {
+            FirstStart = _hasData[host] ? FirstStart.Refused : FirstStart.Founds(new Configuration(members)),
+            SnapshotEveryEntries = slow is null ? 3 : 5,
+            SnapshotLogPercent = 0,
+            TrailingEntries = 0,
+        };
+        replica = slow is null
+            ? await node.StartGroupAsync(_group, own, tally, checks)
+            : await node.StartGroupAsync(
+                _group, own with { MaxLogBytes = SlowLogBytes }, new AsyncMachine<int>(slow, platform), checks);
+        if (platform.Loop.IsStopped)
+            return;
+        _hasData[host] = true;
+        var running = _running[host] = new Running(replica, build, State);
+        build.HasReportedFault = () => replica.Replay!.Fault is not null;
+        replica.Failed += OnFailed;
+        checks.Started(replica.Raft);
+        if (slow is not null || _builds.AreMixed)
+            replica.Background.Run(stopping => KeepBusyAsync(running, platform.Time, stopping));
+
+        Tally State() => (Tally?)slow?.State ?? tally;
+
+        async void OnFailed(Exception failure)
+        {
+            if (failure is not InvalidDataException || !build.ChecksOnlyFormat)
+            {
+                _cluster.Hosts[host].FaultHandler!(failure);
+                return;
+            }
+
+            // The operator follows the advice.
+            checks.Stopped();
+            try
+            {
+                await node.StopGroupAsync(_group);
+                await StartAsync(host, node, options, platform, mustBeNew: true);
+            }
+            catch (ObjectDisposedException)
+            {
+                // The node was shut down meanwhile.
+            }
+        }
+    }
+
+    /// <summary>The clients send too few commands for batches, or for a follower to fall behind.</summary>
+    private async Task KeepBusyAsync(Running running, TimeProvider time, CancellationToken stopping)
+    {
+        var replica = running.Replica;
+        for (var round = 0; _world.Now < _configuration.Faults.Duration; round++)
         {
             await Task.Delay(_configuration.ElectionTimeout * 2 / 3, time, stopping);
             if (replica.Raft.Role == Role.Leader)
-                replica.Background.Run(_ => AddAsync(++_lastNumber));
-        }
-
-        async Task AddAsync(long number)
-        {
-            var outcome = await replica.ProposeAsync(BitConverter.GetBytes(number));
-            if (outcome.Status is ProposalStatus.NotLeader or ProposalStatus.Busy or ProposalStatus.NotApplied)
-                _refused.Add(number);
+                replica.Background.Run(_ => AddAsync(running, submits: false));
+            if (round % (2 * _nodes) != replica.Raft.Id.Value)
+                continue;
+            replica.Background.Run(_ => AddAsync(running, submits: true));
+            replica.Background.Run(_ => AddAsync(running, submits: true));
         }
     }
 
-    private SlowMachine<int> CreateSlow(int host, NodePlatform platform)
+    private async Task<ProposalStatus> AddAsync(Running running, bool submits) =>
+        (await AddAsync(running, ++_lastNumber, submits)).Status;
+
+    private async Task<ProposalOutcome<int>> AddAsync(Running running, long number, bool submits)
+    {
+        var command = Tally.Command(number, _builds.WritesNew(running.Build));
+        var outcome = await (submits
+            ? running.Replica.SubmitAsync(command, _configuration.ElectionTimeout * TimeoutsOfSubmission)
+            : running.Replica.ProposeAsync(command));
+        if (outcome.Status is not (ProposalStatus.Applied or ProposalStatus.Unknown))
+            _refused.Add(number);
+        if (outcome.Status == ProposalStatus.Applied && _committed[outcome.Result - 1] != number)
+            _world.Fail(Property, $"command {number} gets the result of command {_committed[outcome.Result - 1]}");
+        return outcome;
+    }
+
+    private SlowMachine<int> CreateSlow(int host, TallyBuilds.Build build, NodePlatform platform)
     {
         var choose = _world.Decisions.Stream(Lanes.Cluster.MachineDelays);
-        return _slow[host] = new(_slow.GetValueOrDefault(host), () => new Tally(_committed), platform, DrawDelay);
+        _slow[host] = new(_slow.GetValueOrDefault(host), () => new Tally(_committed, build), platform, DrawDelay);
+        return _slow[host];
 
         // The checks of a cluster at rest allow for no long call.
         TimeSpan DrawDelay() => _world.Now < _configuration.Faults.Duration
@@ -178,15 +258,16 @@ internal sealed class TallyService
             : TimeSpan.Zero;
     }
 
-    private async Task<ReadOnlyMemory<byte>> AnswerAsync(
-        Replica<int> replica, Func<IStateMachine<int>> state, ReadOnlyMemory<byte> request)
+    private async Task<ReadOnlyMemory<byte>> AnswerAsync(Running running, ReadOnlyMemory<byte> request)
     {
+        var (replica, _, state) = running;
+        var number = BitConverter.ToInt64(request.Span[1..]);
         // The network may repeat a request.
-        if (!_received.Add(BitConverter.ToInt64(request.Span[1..])))
+        if (!_received.Add(number))
             return Reply(NoAnswer, 0);
-        if (request.Span[0] == Propose)
+        if (request.Span[0] is Propose or Submit)
         {
-            var outcome = await replica.ProposeAsync(request[1..]);
+            var outcome = await AddAsync(running, number, submits: request.Span[0] == Submit);
             return Reply((byte)outcome.Status, outcome.Result);
         }
 
@@ -198,29 +279,6 @@ internal sealed class TallyService
         static byte[] Reply(byte status, int count) => [status, .. BitConverter.GetBytes(count)];
     }
 
-    /// <param name="committed">Gets each command from the first replica that applies it.</param>
-    private sealed class Tally(List<long> committed) : IStateMachine<int>
-    {
-        private int _count;
-        private ulong _hash = 1;
-
-        public ulong StateHash => _hash;
-
-        public int Apply(LogIndex index, ReadOnlyMemory<byte> command)
-        {
-            var number = BitConverter.ToInt64(command.Span);
-            if (_count == committed.Count)
-                committed.Add(number);
-            _hash = (_hash * 31) + (ulong)number;
-            return ++_count;
-        }
-
-        public int Query(ReadOnlyMemory<byte> query) => _count;
-
-        public ISnapshotCut Cut() =>
-            SmallState.Cut((byte[])[.. BitConverter.GetBytes(_count), .. BitConverter.GetBytes(_hash)]);
-
-        public ISnapshotRestore BeginRestore() => SmallState.Restore(state =>
-            (_count, _hash) = (BitConverter.ToInt32(state.Span), BitConverter.ToUInt64(state.Span[sizeof(int)..])));
-    }
+    /// <summary>One start of the tally on a node.</summary>
+    private sealed record Running(Replica<int> Replica, TallyBuilds.Build Build, Func<Tally> State);
 }

@@ -217,6 +217,9 @@ internal sealed class EmbeddedProgram
         observer.Begin(_replicas[group].Raft);
     }
 
-    private async Task<ReadOnlyMemory<byte>> ProposeAsync(GroupId group, ReadOnlyMemory<byte> request) =>
-        new[] { (byte)(await _replicas[group].ProposeAsync(request)).Status };
+    private async Task<ReadOnlyMemory<byte>> ProposeAsync(GroupId group, ReadOnlyMemory<byte> request)
+    {
+        var replica = _replicas[group];
+        return new[] { (byte)(await (IsHosted ? replica.SubmitAsync(request) : replica.ProposeAsync(request))).Status };
+    }
 }

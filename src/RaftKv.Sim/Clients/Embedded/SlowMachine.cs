@@ -10,7 +10,8 @@ namespace RaftKv.Sim.Clients;
 
 /// <summary>
 /// Gives a state machine the asynchronous form, with a drawn delay before and after each call. Its state outlasts a
-/// restart, like one on a disk. It fails the seed if two calls overlap, or if the state gets a command twice.
+/// restart, like one on a disk. It fails the seed if two calls overlap, if a batch is interrupted, or if the state
+/// gets a command twice.
 /// </summary>
 /// <param name="last">The machine of the last run; null: there was none.</param>
 /// <param name="createEmpty">Creates the initial state.</param>
@@ -24,10 +25,13 @@ internal sealed class SlowMachine<TResult>(
     private LogIndex _applied = last?._applied ?? LogIndex.Zero;
     private string? _runningCall;
     private bool _hasOpenCut;
+    private bool _isInBatch;
 
     public IStateMachine<TResult> State { get; private set; } = last?.State ?? createEmpty();
 
     public ulong StateHash => State.StateHash;
+
+    public bool ChecksOnlyFormat => State.ChecksOnlyFormat;
 
     /// <summary>Draws no delay, a short one, or in one of so many calls one that is up to the longest.</summary>
     public static TimeSpan DrawDelay(IDecisions choose, int callsPerLongOne, TimeSpan longest)
@@ -46,12 +50,24 @@ internal sealed class SlowMachine<TResult>(
         LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
         CallAsync("an apply", async () => Apply(index, command), cancellationToken);
 
-    public ValueTask<TResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
-        CallAsync("a query", async () => State.Query(query), cancellationToken);
+    public ValueTask EndBatchAsync(CancellationToken cancellationToken)
+    {
+        RequireIdle("the end of a batch");
+        Require(_isInBatch, "a batch ends without a command");
+        _isInBatch = false;
+        return ValueTask.CompletedTask;
+    }
+
+    public ValueTask<TResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    {
+        RequireNoBatch("a query");
+        return CallAsync("a query", async () => State.Query(query), cancellationToken);
+    }
 
     public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
     {
         RequireNoOpenCut("a cut");
+        RequireNoBatch("a cut");
         var content = await CallAsync("a cut", async () => WriteState(), cancellationToken);
         _hasOpenCut = true;
         return new CutStream(this, content);
@@ -60,6 +76,7 @@ internal sealed class SlowMachine<TResult>(
     public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
         RequireNoOpenCut("a restore");
+        RequireNoBatch("a restore");
         await CallAsync("a restore", ReplaceAsync, cancellationToken);
 
         async Task<bool> ReplaceAsync()
@@ -84,6 +101,7 @@ internal sealed class SlowMachine<TResult>(
     {
         Require(index > _applied, $"entry {index} is applied to a state that has entry {_applied}");
         _applied = index;
+        _isInBatch = true;
         return State.Apply(index, command);
     }
 
@@ -114,6 +132,8 @@ internal sealed class SlowMachine<TResult>(
     }
 
     private void RequireIdle(string call) => Require(_runningCall is null, $"{call} overlaps {_runningCall}");
+
+    private void RequireNoBatch(string call) => Require(!_isInBatch, $"{call} begins within a batch");
 
     private void RequireNoOpenCut(string call) => Require(!_hasOpenCut, $"{call} begins while a cut is still read");
 

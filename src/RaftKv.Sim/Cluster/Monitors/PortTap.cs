@@ -65,6 +65,13 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
             Fail($"has protocol {_told.Version}, but {remote} reports the parts of a message");
         if (frame.Route.Service == ServiceId.Reports && _told.Version < ProtocolVersions.WithReports && !IsFaulty)
             Fail($"has protocol {_told.Version}, but {remote} reports its disk");
+        if (frame.Route.Service == ServiceId.Commands)
+        {
+            if (_told.Version < ProtocolVersions.WithForwarding && !IsFaulty)
+                Fail($"has protocol {_told.Version}, but {remote} sends it a message about a command");
+            return;
+        }
+
         if (IsFaulty || !MessageCodec.TryRead(frame.Body, out var message, out _))
             return;
         var needed = message.Kind switch

@@ -219,6 +219,11 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         orderby report.Condition descending
         select replica == asked ? $"it {report}" : $"in {id}, it {report}").Take(MostNamed);
 
+    private static IEnumerable<string> InGroups(RaftNode node, Func<IReplica, IEnumerable<string?>> remarks) => (
+        from id in node.Groups
+        from remark in remarks(node.Find(id)!).OfType<string>()
+        select id == GroupId.First ? remark : $"{id}: {remark}").Take(MostNamed);
+
     private KvReply Starting()
     {
         var (read, all) = node.StartProgress;
@@ -248,14 +253,15 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         // The core of a stopped replica keeps its last role, and its state may be half changed.
         if (replica.Fault is { } fault)
             return status with { Role = Role.Follower, Leader = NodeId.None, Faults = [fault] };
+        var commandFaults = InGroups(node, each => each.CommandFaults);
         return replica.Owner.CompleteStatus(status with
         {
             Connections = node.Rpc.Accepted.Counts,
             DiskDelay = replica.DiskDelay,
             Disk = node.Reports.Disk.Data,
             LogDisk = node.Reports.Disk.Log,
-            Faults = [.. node.Health.Faults, .. DeadGroupsOf(node), .. StallsOf(node)],
-            Warnings = node.Health.Warnings,
+            Faults = [.. node.Health.Faults, .. DeadGroupsOf(node), .. StallsOf(node), .. commandFaults],
+            Warnings = [.. node.Health.Warnings, .. InGroups(node, each => [each.CommandWarning])],
             Condition = replica.Condition.Report.Condition,
             ConditionRemarks = [.. ConditionsOf(node, replica)],
             Hashes = replica.StateHashes,

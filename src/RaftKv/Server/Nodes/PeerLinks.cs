@@ -128,6 +128,10 @@ internal sealed class PeerLinks(
             LinkTo(server, reported, configuration).Send(message, group, stamp, isOfVoter);
     }
 
+    /// <summary>The link to a replica; <see langword="null"/> if its address is unknown.</summary>
+    public PeerLink? LinkTo(NodeId replica, Configuration configuration) =>
+        AddressOf(replica, configuration) is { } address ? LinkTo(nodeOf(replica), address, configuration) : null;
+
     /// <summary>Sends a report to a node if it is connected.</summary>
     public void Send(NodeId server, ArrivalReport report) =>
         _links.Find(link => link.Server == server).Link?.Send(report);

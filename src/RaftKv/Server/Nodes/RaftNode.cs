@@ -29,6 +29,7 @@ public sealed class RaftNode : IDisposable
     private readonly PeerAdmission _peers;
     private readonly NodeBudget _budget;
     private readonly GroupFounding _founding;
+    private readonly CommandExchange _commands;
     private Task<NodeStorage>? _storage;
     private LeaderBalance? _balance;
     private bool _disposed;
@@ -89,6 +90,8 @@ public sealed class RaftNode : IDisposable
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
         Register(ServiceId.Arrivals, busy);
+        _commands = new CommandExchange(_groups, Links, Lives, platform.Entropy);
+        Register(ServiceId.Commands, _commands);
         var gate = new MessageGate(_groups, _identity, Lives, _peers, Links);
         Register(
             ServiceId.Consensus,
@@ -246,21 +249,13 @@ public sealed class RaftNode : IDisposable
         var hasRun = storage.HasEntries(stored);
         if (founds && !hasRun)
             await _founding.RequireOneClusterAsync(storage, group, options);
+        if (!hasRun)
+            await Lives.KeepFingerprintAsync(storage);
         options = _budget.Fit(options, hasOwner: createOwner is not null);
         var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
         var name = isFirst ? $"{_options.Id}" : $"{_options.Id} in {group}";
-        var peers = new ReplicaPeers(
-            (in Message message) => Links.Send(group, message, replica!.Raft.Configuration, Lives.Stamp))
-        {
-            MaxCommandBytes = _options.Rpc.MaxPayloadBytes,
-            NodesReturn = _options.NodesReturn,
-            WhyUnreachable = Links.WhyUnreachable,
-            Others = new MemberChannels(this, group),
-            LacksDiskSpace = learner => Reports.Disk.Voters.IsTooFullForVote(group, learner),
-            TakesWindow = peer => Links.VersionOf(peer) >= ProtocolVersions.WithParts,
-            MayApply = entry => !isFirst || Life?.MayApply(entry) != false,
-        };
+        var peers = NodePeers.Of(this, _commands, group, () => replica!.Raft.Configuration);
         replica = await ReplicaStart.RunAsync(
             name, options, recovered, _platform, machine, _turnMemory, peers, observer, createOwner);
         if (_disposed)
@@ -318,8 +313,7 @@ public sealed class RaftNode : IDisposable
         var stored = Find(group) is { } replica ? _options.StoredAs(group, replica.Raft.Id) : group;
         await StopGroupAsync(group);
         var storage = await OpenStorageAsync(FirstStart.Refused);
-        if (group == GroupId.First)
-            await Lives.OutliveFirstGroupAsync();
+        await (group == GroupId.First ? Lives.OutliveFirstGroupAsync() : Lives.KeepFingerprintAsync(storage));
         await storage.DeleteGroupAsync(stored);
         if (_groups.Count == 0 && storage.Unopened.Count == 0)
             await Lives.ForgetAsync();
@@ -393,7 +387,7 @@ public sealed class RaftNode : IDisposable
         async Task<NodeStorage> OpenAsync()
         {
             var storage = await Files.OpenAsync(firstStart);
-            await _identity.OpenedAsync(storage, await Lives.ReadAsync());
+            await _identity.OpenedAsync(storage, await Lives.ReadAsync(), hasShards: _options.NodesReturn);
             return storage;
         }
     }

@@ -10,6 +10,7 @@ internal static class StoredState
     /// Applies the snapshot and the whole log, because clients may have been told that any of the entries succeeded.
     /// Commands that the state machine cannot read are left out.
     /// </summary>
+    /// <exception cref="InvalidDataException">The machine checks only formats, so a newer build is needed.</exception>
     public static async Task ReplayAsync<TResult>(Recovered stored, IStateMachine<TResult> machine)
     {
         var (persister, state) = stored;
@@ -25,10 +26,15 @@ internal static class StoredState
 
         foreach (var entry in CommandsAmong(state.Entries.Where(entry => entry.Index > state.Snapshot.Index), machine))
         {
-            if (asynchronous is not null)
-                await asynchronous.ApplyAsync(entry.Index, entry.Data);
-            else
+            if (asynchronous is null)
+            {
                 machine.Apply(entry.Index, entry.Data);
+                continue;
+            }
+
+            var batch = new CommandBatch<TResult>();
+            batch.Add(entry);
+            await asynchronous.ApplyAsync(batch);
         }
     }
 
@@ -58,5 +64,13 @@ internal static class StoredState
 
     private static IEnumerable<LogEntry> CommandsAmong<TResult>(
         IEnumerable<LogEntry> entries, IStateMachine<TResult> machine) =>
-        entries.Where(entry => entry.Kind == EntryKind.Command && machine.WhyUnreadable(entry.Data) is null);
+        entries.Where(entry => entry.Kind == EntryKind.Command && IsReadable(entry, machine));
+
+    private static bool IsReadable<TResult>(LogEntry entry, IStateMachine<TResult> machine)
+    {
+        var problem = machine.WhyUnreadable(entry.Data);
+        if (problem is not null && machine.ChecksOnlyFormat)
+            throw ReplayCheck<TResult>.Refusal(entry.Index, problem);
+        return problem is null;
+    }
 }

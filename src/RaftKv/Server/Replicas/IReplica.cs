@@ -1,5 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Scheduling;
+using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -54,11 +55,20 @@ internal interface IReplica : IDisposable
     /// <summary>Whether a change of the leader would cost a follower that restarts a large snapshot.</summary>
     bool KeepsEntriesForFollower { get; }
 
+    /// <summary>The faults that commands cause which this build cannot read.</summary>
+    IEnumerable<string> CommandFaults { get; }
+
+    /// <inheritdoc cref="DroppedEntries.Warning"/>
+    string? CommandWarning { get; }
+
     /// <inheritdoc cref="CommitStall.Describe"/>
     string? DescribeStall(GroupId group);
 
     /// <summary>Handles a message from another node.</summary>
     void Receive(in Message message);
+
+    /// <summary>Handles another node's message about a command.</summary>
+    void Receive(NodeId from, CommandMessage message);
 
     /// <summary>See <see cref="Input.Gone"/>.</summary>
     void Gone(NodeId server);

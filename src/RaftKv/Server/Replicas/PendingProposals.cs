@@ -29,6 +29,9 @@ internal sealed class PendingProposals<TResult>(Func<long> now)
     /// <summary>Counts a write that got no result, although it did not wait here.</summary>
     public void CountFailed() => Failed++;
 
+    /// <summary>The number for a proposal whose caller waits elsewhere.</summary>
+    public long NextNumber() => ++_lastNumber;
+
     /// <summary>
     /// Registers a caller before the core gets its command, so that even an immediate decision reaches it.
     /// </summary>

@@ -66,7 +66,9 @@ public sealed partial class Replica<TResult>
         SnapshotInstalled?.Invoke();
         _observer?.Restored(snapshot);
         Notices.SnapshotRestored(snapshot);
+        Replay?.Restored();
         _pending.Skipped(snapshot.Index);
+        Submissions.Restored(snapshot);
         _pendingReads.Applied(Applied);
         _inbox.ScheduleTurn();
     }
@@ -96,6 +98,7 @@ public sealed partial class Replica<TResult>
                 NextLeader.Release();
             if (!Snapshots.PacesCommands)
                 Snapshots.Paced.Release();
+            Submissions.OfferUnsent();
             NextTurn.Release();
             _silence.TurnEnded();
             _stall.TurnEnded();
@@ -189,6 +192,7 @@ public sealed partial class Replica<TResult>
     {
         Traces?.Decide(result, _raft);
         _pending.Decide(result, _raft.Leader);
+        _placer.Decide(result);
     }
 
     private void DecideRead(in ReadResult result)

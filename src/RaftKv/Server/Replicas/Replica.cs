@@ -1,9 +1,7 @@
-using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Platform;
-using RaftKv.Rpc;
 using RaftKv.Scheduling;
 using RaftKv.Storage;
 
@@ -45,6 +43,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly CommitNotice _commitNotice;
     private readonly LeaderSilence _silence;
     private readonly CommitStall _stall;
+    private readonly CommandPlacer<TResult> _placer;
+    private readonly DroppedEntries? _dropped;
     private bool _stopped;
     private string? _fault;
 
@@ -77,11 +77,22 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _stall = new(_raft);
         Condition = new(this, _raft, new(this, _raft, peers.Others, Now), new(_raft, peers.Others), Now);
         _inbox = new(platform, memory, Now, RunTurn);
-        Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer) { Applied = recovered.Snapshot.Index };
+        _placer = new(this, _raft, peers);
+        Submissions = new(this, _raft, peers, _placer, platform.Time);
+        if (createOwner is null)
+        {
+            _dropped = new(this, _raft, peers, Notices, Now);
+            Replay = new(machine, _raft.LastIndex, Notices);
+        }
+
+        Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer, options.SnapshotEveryEntries)
+        {
+            Applied = recovered.Snapshot.Index,
+        };
         _persister.MoveWanted = Storage.PlanMove;
         // The owner's parts use the replica, so it comes last.
         Owner = createOwner?.Invoke(this) ?? Async ?? IReplicaOwner.None;
-        Async?.CommandEnded = _inbox.ScheduleTurn;
+        Async?.BatchEnded = _inbox.ScheduleTurn;
         space.Loaded();
         persister.Account.Add(Disk);
         _inbox.WakeAt(_raft.NextDeadline);
@@ -154,7 +165,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <summary>Why this leader would answer any command with Busy; <see langword="null"/> if it would not.</summary>
     internal string? WhyBusy => _raft.WhyBusy ?? (_raft.Role == Role.Leader ? Overload?.Reason : null);
 
-    private ProposalOutcome<TResult>? Overload =>
+    internal ProposalOutcome<TResult>? Overload =>
         IsMachineBehind ? _machineBehind
         : WaitsForSnapshot ? _logTooLong
         : _raft.Role == Role.Leader && Disk.IsLogFull ? _diskFull : null;
@@ -178,7 +189,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     IReadOnlyList<StateHash> IReplica.StateHashes => Applier.Hashes;
 
     /// <summary>Whether callers are waiting for the outcome of a proposal.</summary>
-    public bool HasWaiting => _pending.Count > 0;
+    public bool HasWaiting => _pending.Count > 0 || Submissions.Count > 0;
 
     /// <summary>Whether the replica has stopped.</summary>
     public bool IsStopped => _stopped;
@@ -205,49 +216,11 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
                 return;
             }
 
-            if (FindUnreadable(message.AppendEntries.Entries.Span) is { } problem)
-            {
-                Notices.Refused(message.From, problem);
+            if (DropsAsUnreadable(message))
                 return;
-            }
         }
 
         _inbox.Add(Input.Received(message));
-    }
-
-    /// <summary>
-    /// Proposes a command. The caller must not change the memory after that. If a caller retries after
-    /// <see cref="ProposalStatus.Unknown"/>, the command may be applied twice, so the state machine must recognize
-    /// retries.
-    /// </summary>
-    /// <exception cref="ArgumentException">
-    /// The state machine cannot read the command, or it exceeds the size of a message: see
-    /// <see cref="RpcOptions.MaxBodyBytes"/>.
-    /// </exception>
-    public Task<ProposalOutcome<TResult>> ProposeAsync(ReadOnlyMemory<byte> command)
-    {
-        if (command.Length > MaxCommandBytes)
-            throw new ArgumentException($"The command has {command.Length} bytes; the limit is {MaxCommandBytes}.");
-        return _machine.WhyUnreadable(command) is { } problem
-            ? throw new ArgumentException(problem)
-            : ProposeCheckedAsync(command);
-    }
-
-    /// <summary>Proposes a command that is known to be readable and small enough.</summary>
-    internal Task<ProposalOutcome<TResult>> ProposeCheckedAsync(ReadOnlyMemory<byte> command, Activity? trace = null)
-    {
-        if (HasStopped())
-            return Task.FromResult(Stopped<TResult>());
-        if (Overload is { } busy)
-            return Task.FromResult(busy);
-        var number = _pending.Register(out var outcome);
-        if (trace is not null)
-            (Traces ??= new()).Propose(number, trace);
-        if (PacesProposals)
-            Snapshots.Paced.Add(Input.Propose(number, command));
-        else
-            _inbox.Add(Input.Propose(number, command));
-        return outcome;
     }
 
     /// <summary>Queries the state machine linearizably, on the leader or on a follower.</summary>
@@ -327,6 +300,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _persister.Account.Remove(Disk);
         _persister.Dispose();
         _pending.Stop();
+        Submissions.Dispose();
         _pendingReads.Stop();
         _transfers.Stop();
         NextLeader.Release();
@@ -370,20 +344,4 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     /// <summary>Monotonic time. It is the same for all replicas of a node.</summary>
     private long Now() => _platform.Time.GetElapsedTime(0).Ticks;
-
-    /// <summary>
-    /// Describes the first command that the state machine cannot read, or that is too long to be sent to other servers.
-    /// </summary>
-    private string? FindUnreadable(ReadOnlySpan<LogEntry> entries)
-    {
-        foreach (ref readonly var entry in entries)
-        {
-            if (entry.Data.Length > MaxCommandBytes)
-                return $"entry {entry.Index} has {entry.Data.Length} bytes; the limit is {MaxCommandBytes}";
-            if (entry.Kind == EntryKind.Command && _machine.WhyUnreadable(entry.Data) is { } problem)
-                return $"entry {entry.Index}: {problem}";
-        }
-
-        return null;
-    }
 }

@@ -7,11 +7,13 @@ namespace RaftKv.Server;
 /// <summary>Applies the committed entries of a replica to its state machine, and answers those who wait.</summary>
 internal sealed class ReplicaApplier<TResult>(
     Replica<TResult> replica, Raft raft, IStateMachine<TResult> machine, ReplicaInbox inbox, TurnMonitor monitor,
-    ReplicaPeers peers, ReplicaObserver? observer)
+    ReplicaPeers peers, ReplicaObserver? observer, long snapshotEveryEntries)
 {
     private readonly StateHashes _hashes = new(raft.Options.Sizes);
     private readonly IAppliesInSlices<TResult>? _slices = machine as IAppliesInSlices<TResult>;
+    private readonly AsyncMachine<TResult>? _async = machine as AsyncMachine<TResult>;
     private bool _waitsForBudget;
+    private bool _isSnapshotDue;
 
     /// <summary>The last entry that the state machine has applied, or that its snapshot contains.</summary>
     public required LogIndex Applied { get; set; }
@@ -45,6 +47,8 @@ internal sealed class ReplicaApplier<TResult>(
             if (replica.Owner.IsWorkerBusy || !peers.MayApply(entry) || !MayApply(entry))
                 break;
             var wasBegun = replica.State.Stage == StateStage.Applying;
+            if (!wasBegun)
+                Prepare(entry);
             if (Share is { HasBudget: false } || !TryApply(entry, out var result))
             {
                 ContinueLater();
@@ -56,9 +60,15 @@ internal sealed class ReplicaApplier<TResult>(
             observer?.Applied(entry);
             replica.Traces?.Applied(entry.Index);
             replica.Proposals.Applied(entry.Index, entry.Term, result);
+            replica.Submissions.Applied(entry, result);
             monitor.Measure(TurnWork.Entry, entry.Index.Value, entry.Data.Length);
-            if (replica.Snapshots.TakeIfDue(entry))
+            _isSnapshotDue |= replica.Snapshots.CountApplied(entry);
+            // Within a batch, the state is ahead of this entry.
+            if (_async is { IsApplying: true })
+                continue;
+            if (_isSnapshotDue && replica.Snapshots.TryTake(entry))
                 monitor.Measure(TurnWork.Cut, entry.Index.Value);
+            _isSnapshotDue = false;
 
             // Apply a long log in several turns, for example after a restart or when a follower catches up.
             // Reads that have waited for a long command come before the next one.
@@ -72,9 +82,35 @@ internal sealed class ReplicaApplier<TResult>(
         return !replica.IsStopped;
     }
 
+    /// <summary>Checks an entry. An asynchronous machine gets it in a batch with the commands that follow.</summary>
+    private void Prepare(LogEntry entry)
+    {
+        replica.Replay?.Admit(entry);
+        if (_async is null || entry.Kind != EntryKind.Command)
+            return;
+        var batch = new CommandBatch<TResult>();
+        batch.Add(entry);
+        while (!batch.IsFull && entry.Index < raft.CommitIndex && !NeedsStateAfter(entry.Index))
+        {
+            entry = raft.Log[entry.Index.Next];
+            if (entry.Kind != EntryKind.Command || replica.Replay?.IsReadable(entry) == false || !MayApply(entry))
+                break;
+            batch.Add(entry);
+        }
+
+        _async.Begin(batch);
+    }
+
+    /// <summary>All replicas take their hashes, and usually their snapshots, after the same entries.</summary>
+    private bool NeedsStateAfter(LogIndex index) =>
+        index.Value % raft.Options.Sizes.EntriesBetweenHashes == 0 || index.Value % snapshotEveryEntries == 0;
+
     /// <summary>Asks for a later turn. Groups queue for the share, so a long command holds up no other group.</summary>
     private void ContinueLater()
     {
+        // The end of a batch asks for a turn itself.
+        if (_async is not null)
+            return;
         if (Share is not { HasBudget: false })
         {
             inbox.ScheduleTurn();

@@ -61,6 +61,7 @@ internal sealed class ReplicaNotices(
             return;
         var level = notice.Kind is NoticeKind.QuorumLost or NoticeKind.DiskHangs or NoticeKind.LoopLate
             or NoticeKind.FollowerSilent or NoticeKind.FollowerLostData or NoticeKind.LeaderStalled
+            or NoticeKind.EntryRefused
             ? LogLevel.Warning : LogLevel.Information;
         if (!logger.IsEnabled(level))
             return;
@@ -124,6 +125,12 @@ internal sealed class ReplicaNotices(
             $"has had full links to its followers for {(long)time.TotalSeconds} s: {raft.BacklogBytes} bytes are "
             + $"uncommitted, {waitingWrites} writes wait, and {droppedWrites} were given up while they waited. "
             + "Write less, or transfer the leadership if only this node's link is slow");
+
+    public void CannotRead(NodeId follower, LogIndex entry, string reason) => ReplicaLog.Noticed(
+        logger, LogLevel.Warning, name, $"has an entry that {follower} cannot read: entry {entry}: {reason}");
+
+    public void AppliedUnreadable(string fault) =>
+        ReplicaLog.Noticed(logger, LogLevel.Error, name, $"is suspect: {fault}");
 
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);
@@ -189,6 +196,7 @@ internal sealed class ReplicaNotices(
             NoticeKind.QuorumLost => $"steps down: no quorum answered for {time}",
             NoticeKind.HigherTerm => $"steps down: {peer} is in the higher term {notice.Value}",
             NoticeKind.Transferred => $"steps down: it handed the leadership to {peer}",
+            NoticeKind.EntryRefused => "steps down: a majority cannot read one of its entries",
             NoticeKind.NoVoter => "steps down: it is no longer a voter",
             NoticeKind.DiskHangs when peer != NodeId.None =>
                 $"hands the leadership to {peer}: its own disk has not finished a flush for {time}",

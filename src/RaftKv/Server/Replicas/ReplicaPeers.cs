@@ -1,4 +1,6 @@
 using RaftKv.Consensus;
+using RaftKv.Rpc;
+using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -17,6 +19,13 @@ internal sealed record ReplicaPeers(SendToPeer Send)
 
     /// <summary>Tells more of the other members; <see langword="null"/>: only their messages do.</summary>
     public IOtherMembers? Others { get; init; }
+
+    /// <summary>Sends a message about a command at once, or never.</summary>
+    public Func<NodeId, CommandMessage, Delivery> SendAboutCommand { get; init; } =
+        static (_, _) => Delivery.PeerTooOld;
+
+    /// <summary>Numbers a <see cref="ForwardedCommand"/>; <see langword="null"/>: the replica counts itself.</summary>
+    public Func<long>? NextCommandNumber { get; init; }
 
     /// <summary>Says whether a learner's disk is too full for a vote.</summary>
     public Func<NodeId, bool> LacksDiskSpace { get; init; } = static _ => false;

@@ -120,13 +120,15 @@ internal sealed class ReplicaSnapshots<TResult>(
         space.Installed();
     }
 
-    /// <summary>Counts an entry that was just applied, and begins a snapshot if one is due.</summary>
-    /// <returns>Whether it has begun one.</returns>
-    public bool TakeIfDue(in LogEntry entry)
+    /// <summary>Counts an entry that was just applied, and says whether a snapshot is due.</summary>
+    public bool CountApplied(in LogEntry entry) =>
+        _compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges, replica.Owner.IsMemoryShort)
+        || replica.Owner.WantsSnapshot;
+
+    /// <summary>Begins a snapshot that is due, if it can be saved now. The state ends at this entry.</summary>
+    public bool TryTake(in LogEntry entry)
     {
-        var isDue = _compaction.Applied(entry, machine.StateBytes, machine.CanCutChanges, replica.Owner.IsMemoryShort)
-            || replica.Owner.WantsSnapshot;
-        if (!isDue || IsSaving || !HasDiskForNext || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
+        if (IsSaving || !HasDiskForNext || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
             return false;
         _compaction.Restart();
         _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term));

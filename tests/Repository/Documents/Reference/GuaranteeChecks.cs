@@ -27,6 +27,7 @@ internal static class GuaranteeChecks
         ("Clients/Bottleneck/", [Throughput]),
         ("Clients/Classes/", [ReplicatedClass]),
         ("Clients/Clerk/StoreAloneCheck.cs", [StoreAlone]),
+        ("Clients/Clerk/TallyBuilds.cs", [Recovery]),
         ("Clients/Clerk/TallyService.cs", [Recovery]),
         ("Clients/Clerk/", [Clerks, Permissions]),
         ("Clients/Etcd/EtcdFinalChecks.cs", [EtcdStreams]),

@@ -77,6 +77,35 @@ public sealed class OwnGroupTests
             Assert.Equal(nodes[1].Incarnation, restarted.Incarnation);
         });
 
+    [Theory]
+    [InlineData(1, 2, true)]
+    [InlineData(1, 2, false)]
+    [InlineData(1, 0, true)]
+    public void A_node_keeps_its_fingerprint_when_it_restarts_without_its_oldest_group(
+        int oldest, int younger, bool deletes) => Rig.Run(async rig =>
+        {
+            RaftNode[] nodes = [NewNode(rig, 1), NewNode(rig, 2)];
+            await WriteAsync(
+                rig,
+                await StartAsync(nodes[0], oldest, Founds(1, 2, 3)),
+                await StartAsync(nodes[1], oldest, Founds(1, 2, 3)));
+            var first = await StartAsync(nodes[0], younger, Founds(1, 2));
+            var other = await StartAsync(nodes[1], younger, Founds(1, 2));
+            await rig.SleepAsync(TimeSpan.FromSeconds(2));
+            if (deletes)
+                await nodes[0].DeleteGroupAsync(new GroupId(oldest));
+            nodes[0].Dispose();
+
+            var restarted = NewNode(rig, 1);
+            var again = await StartAsync(restarted, younger, FirstStart.Refused);
+
+            Assert.NotEqual(first.Raft.Configuration.Founding, restarted.Founding);
+            Assert.Equal(nodes[1].Founding, restarted.Founding);
+            await rig.SleepAsync(TimeSpan.FromSeconds(10));
+            Assert.Equal(ProposalStatus.Applied, (await again.SubmitAsync(_command)).Status);
+            Assert.Equal(ProposalStatus.Applied, (await other.SubmitAsync(_command)).Status);
+        });
+
     [Fact]
     public void An_exception_of_a_service_fails_its_call_and_names_a_bad_request() => Rig.Run(async rig =>
     {

@@ -11,7 +11,20 @@ internal sealed class GatedText : IAsyncStateMachine<string>
     /// <summary>A command or a query that throws.</summary>
     public const string Fatal = "fatal";
 
+    public const string Reason = "the verb is unknown";
+
     private TaskCompletionSource? _gate;
+
+    /// <summary>The command that this build cannot read.</summary>
+    public string? Unreadable { get; init; }
+
+    public bool ChecksOnlyFormat { get; init; }
+
+    /// <summary>The text at the end of each batch.</summary>
+    public List<string> BatchEnds { get; } = [];
+
+    /// <summary>The end of a batch waits for this.</summary>
+    public Task BatchEnd { get; set; } = Task.CompletedTask;
 
     /// <summary>The state. It stays when the replica stops, like one on a disk.</summary>
     public string Text { get; private set; } = "";
@@ -44,6 +57,15 @@ internal sealed class GatedText : IAsyncStateMachine<string>
         await PassAsync("apply", cancellationToken);
         return Text += Decode(command);
     }
+
+    public async ValueTask EndBatchAsync(CancellationToken cancellationToken)
+    {
+        BatchEnds.Add(Text);
+        await BatchEnd;
+    }
+
+    public string? WhyUnreadable(ReadOnlyMemory<byte> command) =>
+        Encoding.UTF8.GetString(command.Span) == Unreadable ? Reason : null;
 
     public async ValueTask<string> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {

@@ -16,8 +16,8 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     private ulong _adopted;
     private bool _hasUnreadData;
 
-    // The fingerprint that the node had when its first group was deleted; 0: none.
-    private ulong _outlived;
+    // The fingerprint that only the file still says, because the group that gave it may be deleted; 0: none.
+    private ulong _kept;
 
     /// <summary>The fingerprint in the node's data; 0 if it has none, or has not read it yet.</summary>
     public ulong Stored => _stored != 0 ? _stored : _stored = FindInReplicas();
@@ -32,10 +32,11 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     /// Notes whether the node has data, before any group is opened. Groups with different founders have different
     /// fingerprints. So a node keeps the one that it has stored, whichever of its groups starts first.
     /// </summary>
-    public async Task OpenedAsync(NodeStorage storage, IncarnationFile life)
+    public async Task OpenedAsync(NodeStorage storage, IncarnationFile life, bool hasShards)
     {
         _hasUnreadData = storage.Unopened.Any(storage.HasEntries);
-        _outlived = life.HasOutlivedFirstGroup ? life.Founding : 0;
+        var hasOnlyOtherGroups = _hasUnreadData && !hasShards && !storage.HasEntries(GroupId.First);
+        _kept = life.HasOutlivedFirstGroup || hasOnlyOtherGroups ? life.Founding : 0;
         if (life.Founding == 0 || storage.Unopened.Count < 2 || !storage.HasEntries(GroupId.First))
             return;
         try
@@ -98,5 +99,5 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
 
     /// <summary>A recovery gives all groups a new fingerprint, which replaces any earlier one.</summary>
     private ulong FingerprintFrom(Configuration group) =>
-        _outlived != 0 && !group.IsRestored ? _outlived : group.Founding;
+        _kept != 0 && !group.IsRestored ? _kept : group.Founding;
 }

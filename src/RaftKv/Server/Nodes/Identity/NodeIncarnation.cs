@@ -18,6 +18,7 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
     // The content of the file, until the first group takes it over.
     private IncarnationFile _stored;
     private IReplica? _firstReplica;
+    private Task _keeping = Task.CompletedTask;
 
     /// <summary>The part that belongs to the first group, until that has stopped and closed.</summary>
     public ClusterIncarnation? OfFirstGroup { get; private set; }
@@ -71,10 +72,41 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
         await _stored.WriteAsync(platform.Disk);
     }
 
-    /// <summary>Ends the incarnation of a node whose last group was deleted.</summary>
+    /// <summary>
+    /// Stores the fingerprint before a group is added or deleted, unless the first group has it. Groups with other
+    /// founders have other fingerprints, so the next start must not depend on which group it finds.
+    /// </summary>
+    public async Task KeepFingerprintAsync(NodeStorage storage)
+    {
+        var founding = identity.Stored;
+        if (!IsKept || options.NodesReturn || founding == 0)
+            return;
+        if (_firstReplica?.Raft.Configuration.Founding is { } ofFirstGroup)
+        {
+            // The first group is younger than the node. Once it has agreed on an id, it needs no origin any more.
+            if (ofFirstGroup != 0 && ofFirstGroup != founding && Id != 0 && !_stored.HasOutlivedFirstGroup)
+                _keeping = KeepAsync(IncarnationFile.WithoutFirstGroup(founding, Id));
+        }
+        else if (!storage.HasEntries(GroupId.First) && _stored.Founding != founding)
+        {
+            _keeping = KeepAsync(new IncarnationFile(founding, Incarnation: 0, ClusterIncarnation.UsualOrigin));
+        }
+
+        await _keeping;
+
+        async Task KeepAsync(IncarnationFile content)
+        {
+            _stored = content;
+            if (OfFirstGroup is { } first)
+                await first.SavedAsync();
+            await content.WriteAsync(platform.Disk);
+        }
+    }
+
+    /// <summary>Ends the fingerprint and the incarnation of a node whose last group was deleted.</summary>
     public async Task ForgetAsync()
     {
-        if (!_stored.HasOutlivedFirstGroup)
+        if (_stored.Founding == 0 || (options.NodesReturn && !_stored.HasOutlivedFirstGroup))
             return;
         _stored = default;
         await platform.Disk.DeleteAsync(IncarnationFile.Name);

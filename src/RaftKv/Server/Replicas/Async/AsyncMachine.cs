@@ -4,28 +4,30 @@ using RaftKv.Platform;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Lets a replica run an <see cref="IAsyncStateMachine{TResult}"/>. A command counts as applied in part until its call
-/// has ended, so the log is the queue of commands. Cuts and restores queue behind the running call.
+/// Lets a replica run an <see cref="IAsyncStateMachine{TResult}"/>. The state counts as applied in part until the
+/// replica has taken all results of a batch, so the log is the queue of commands. Cuts and restores queue behind it.
 /// </summary>
 internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesInSlices<TResult>, IReplicaOwner
 {
     private readonly IAsyncStateMachine<TResult> _machine;
     private readonly MachineCalls _calls;
-    private Task<TResult>? _apply;
+    private readonly TimeProvider _time;
+    private (CommandBatch<TResult> Batch, Task Ended)? _running;
     private AsyncCut? _cut;
     private AsyncRestore? _restore;
 
     public AsyncMachine(IAsyncStateMachine<TResult> machine, NodePlatform platform)
     {
         _machine = machine;
+        _time = platform.Time;
         _calls = new MachineCalls(platform);
         Queries = new AsyncQueries<TResult>(machine, _calls);
     }
 
     public AsyncQueries<TResult> Queries { get; }
 
-    /// <summary>Called when a command has ended, so that the replica fetches its result.</summary>
-    public Action CommandEnded { get; set; } = static () => { };
+    /// <summary>Called when a batch has ended, so that the replica fetches its results.</summary>
+    public Action BatchEnded { get; set; } = static () => { };
 
     /// <summary>The size after the last change. The machine itself may be in the middle of the next one.</summary>
     public long StateBytes { get; private set; }
@@ -33,9 +35,9 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
     /// <summary>The hash after the last change.</summary>
     public ulong StateHash { get; private set; }
 
-    public bool IsApplying => _apply is not null;
+    public bool IsApplying => _running is not null;
 
-    public bool IsWorkerBusy => _apply is { IsCompleted: false };
+    public bool IsWorkerBusy => _running is { Ended.IsCompleted: false };
 
     public string? WhyReadsWait =>
         IsWorkerBusy ? "the state machine still catches up, or a slow command or query holds it up" : null;
@@ -48,6 +50,8 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
     {
     }
 
+    public bool ChecksOnlyFormat => _machine.ChecksOnlyFormat;
+
     public string? WhyUnreadable(ReadOnlyMemory<byte> command) => _machine.WhyUnreadable(command);
 
     public Task ClearAsync() => ChangeAsync(async () =>
@@ -56,26 +60,32 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
         return true;
     });
 
-    public Task<TResult> ApplyAsync(LogIndex index, ReadOnlyMemory<byte> command) =>
-        ChangeAsync(() => _machine.ApplyAsync(index, command, _calls.Stopping));
+    /// <summary>Applies the first commands of a batch, or all. The batch then has their results.</summary>
+    public Task ApplyAsync(CommandBatch<TResult> batch) =>
+        ChangeAsync(() => batch.ApplyAsync(_machine, _time, _calls.Stopping));
+
+    /// <summary>Begins a batch. <see cref="TryApply"/> then returns its results in their order.</summary>
+    public void Begin(CommandBatch<TResult> batch)
+    {
+        var ended = ApplyAsync(batch);
+        _running = (batch, ended);
+        if (!ended.IsCompleted)
+            ended.GetAwaiter().OnCompleted(BatchEnded);
+    }
 
     public bool TryApply(LogIndex index, ReadOnlyMemory<byte> command, out TResult result)
     {
-        if (_apply is null)
-        {
-            _apply = ApplyAsync(index, command);
-            if (!_apply.IsCompleted)
-                _apply.GetAwaiter().OnCompleted(CommandEnded);
-        }
-
-        if (_apply is not { IsCompleted: true } ended)
+        var (batch, ended) = _running ?? throw new InvalidOperationException($"No batch has entry {index}.");
+        if (!ended.IsCompleted)
         {
             result = default!;
             return false;
         }
 
-        _apply = null;
-        result = ended.GetAwaiter().GetResult();
+        ended.GetAwaiter().GetResult();
+        result = batch.TakeResult();
+        if (batch.ResultCount == 0)
+            _running = null;
         return true;
     }
 
@@ -88,8 +98,8 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
 
     public ISnapshotRestore BeginRestore()
     {
-        // The snapshot also contains the command that may still run, so nobody needs its result.
-        _apply = null;
+        // The snapshot also contains the batch that may still run, so nobody needs its results.
+        _running = null;
         return _restore = new AsyncRestore(_calls, snapshot => ChangeAsync(async () =>
         {
             await _machine.RestoreAsync(snapshot, _calls.Stopping);

@@ -18,12 +18,12 @@ public interface IAsyncStateMachine<TResult>
 {
     /// <summary>
     /// The approximate size of the state in bytes, which decides how often a snapshot is worthwhile. It is read after
-    /// each change. With the default of 0, a snapshot is assumed to be cheap.
+    /// each batch. With the default of 0, a snapshot is assumed to be cheap.
     /// </summary>
     long StateBytes => 0;
 
     /// <summary>
-    /// A hash of the state, with which <c>client status</c> compares the replicas. It is read after each change. With
+    /// A hash of the state, with which <c>client status</c> compares the replicas. It is read after each batch. With
     /// the default of 0, nothing is compared.
     /// </summary>
     ulong StateHash => 0;
@@ -36,6 +36,13 @@ public interface IAsyncStateMachine<TResult>
 
     /// <summary>Applies the next committed command. Its changes need not be durable, because the log is.</summary>
     ValueTask<TResult> ApplyAsync(LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken);
+
+    /// <summary>
+    /// Ends a batch of one or more commands, for example by committing their transaction. No caller gets a result
+    /// before that, and no query, cut or restore runs within a batch. Each server has its own batches, so the state and
+    /// the results must not depend on where they end. A batch gets no end if the replica stops.
+    /// </summary>
+    ValueTask EndBatchAsync(CancellationToken cancellationToken) => ValueTask.CompletedTask;
 
     /// <summary>
     /// Answers a query without changing the state. Commands wait meanwhile. An exception fails only this query.
@@ -60,4 +67,11 @@ public interface IAsyncStateMachine<TResult>
     /// command, on its loop and also during another call. So the answer must be quick, and depend on the command only.
     /// </summary>
     string? WhyUnreadable(ReadOnlyMemory<byte> command) => null;
+
+    /// <summary>
+    /// Declares that <see cref="WhyUnreadable"/> refuses only formats that this build does not know, and has no limits
+    /// that a later build may tighten. Then a server stops before a committed command that it refuses, as after a
+    /// rollback. By default, it applies that command, and reports a fault.
+    /// </summary>
+    bool ChecksOnlyFormat => false;
 }

@@ -1,0 +1,66 @@
+using RaftKv.Consensus;
+using RaftKv.Sim.Settings;
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Clients;
+
+/// <summary>
+/// The deployments of the <see cref="Tally"/>. In half of the seeds, each start draws the old or the new build, and the
+/// new one writes commands that the old one cannot read. That is the mistake which the manual warns of.
+/// </summary>
+internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuration)
+{
+    private const string Property = "a build applies no unreadable command silently";
+
+    private readonly IDecisions _choose = world.Decisions.Stream(Lanes.Cluster.MachineDelays);
+    private readonly Dictionary<int, Build> _running = [];
+    private bool? _areMixed;
+    private bool _hasCommittedNew;
+    private bool _areAllUpgraded;
+
+    public bool AreMixed => _areMixed ??= _choose.Choose("builds of the tally", 2) == 1;
+
+    private bool HaveFaultsEnded => world.Now >= configuration.Faults.Duration;
+
+    /// <summary>
+    /// After the faults, a majority of old builds stays, and must get rid of a new command by itself. Otherwise only
+    /// the new build helps. With an even number of voters, one half can block the other.
+    /// </summary>
+    private bool AreAllUpgraded => _areAllUpgraded |= HaveFaultsEnded
+        && (_hasCommittedNew || configuration.Nodes % 2 == 0
+            || 2 * _running.Values.Count(build => build.StartedOld) < configuration.Nodes);
+
+    /// <summary>Draws the build for a start.</summary>
+    public Build Start(int host, bool mustBeNew)
+    {
+        var isOld = AreMixed && !mustBeNew && _choose.Choose("old build of the tally", 2) == 1;
+        var checksOnlyFormat = isOld && _choose.Choose("the tally checks only formats", 2) == 1;
+        return _running[host] = new Build(this, isOld, checksOnlyFormat);
+    }
+
+    /// <summary>Draws whether a build writes its next command in the new format.</summary>
+    public bool WritesNew(Build build) =>
+        AreMixed && !build.StartedOld && !HaveFaultsEnded && _choose.Choose("new command of the tally", 4) == 3;
+
+    private void NoteApplied(Build build, LogIndex index)
+    {
+        if (build.IsOld && (build.ChecksOnlyFormat || !build.HasReportedFault()))
+            world.Fail(Property, $"an old build applies entry {index}");
+        _hasCommittedNew = true;
+    }
+
+    /// <summary>The build of one start.</summary>
+    internal sealed class Build(TallyBuilds all, bool startedOld, bool checksOnlyFormat)
+    {
+        public bool StartedOld => startedOld;
+
+        public bool IsOld => startedOld && !all.AreAllUpgraded;
+
+        public bool ChecksOnlyFormat => checksOnlyFormat;
+
+        /// <summary>Says whether the replica's status has a fault.</summary>
+        public Func<bool> HasReportedFault { get; set; } = static () => false;
+
+        public void AppliesNewCommand(LogIndex index) => all.NoteApplied(this, index);
+    }
+}

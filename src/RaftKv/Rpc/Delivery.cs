@@ -1,0 +1,14 @@
+namespace RaftKv.Rpc;
+
+/// <summary>What a link has done with a message that must not arrive twice.</summary>
+internal enum Delivery
+{
+    /// <summary>It is on its way, and may arrive.</summary>
+    Sent,
+
+    /// <summary>It was not sent, because the connection is not open or is full.</summary>
+    Unreachable,
+
+    /// <summary>It was not sent, because the peer's release does not know such messages.</summary>
+    PeerTooOld,
+}

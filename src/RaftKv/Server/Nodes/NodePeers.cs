@@ -1,0 +1,23 @@
+using RaftKv.Consensus;
+using RaftKv.Wire;
+
+namespace RaftKv.Server;
+
+/// <summary>Gives a replica on a <see cref="RaftNode"/> its way to the other members.</summary>
+internal static class NodePeers
+{
+    public static ReplicaPeers Of(
+        RaftNode node, CommandExchange commands, GroupId group, Func<Configuration> members) =>
+        new((in Message message) => node.Links.Send(group, message, members(), node.Lives.Stamp))
+        {
+            MaxCommandBytes = node.Options.Rpc.MaxPayloadBytes,
+            NodesReturn = node.Options.NodesReturn,
+            WhyUnreachable = node.Links.WhyUnreachable,
+            Others = new MemberChannels(node, group),
+            SendAboutCommand = (to, message) => commands.Send(group, to, message),
+            NextCommandNumber = commands.NextNumber,
+            LacksDiskSpace = learner => node.Reports.Disk.Voters.IsTooFullForVote(group, learner),
+            TakesWindow = peer => node.Links.VersionOf(peer) >= ProtocolVersions.WithParts,
+            MayApply = entry => group != GroupId.First || node.Life?.MayApply(entry) != false,
+        };
+}
