@@ -13,7 +13,7 @@ internal static class HostedCounter
         builder.Services.AddStateMachine(builder.Configuration.GetSection("Raft"), (services, group) => new Counter());
         var app = builder.Build();
         app.MapHealthChecks("/health");
-        app.MapPost("/add", (HostedGroups<long> counter) => counter.ProposeAsync(GroupId.First, new byte[] { 1 }));
+        app.MapPost("/add", (HostedGroups<long> counter) => counter.SubmitAsync(GroupId.First, new byte[] { 1 }));
         await app.RunAsync();
     }
 

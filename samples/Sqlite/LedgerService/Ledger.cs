@@ -21,14 +21,18 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
         new(new SqliteConnectionStringBuilder { DataSource = path, Pooling = false }.ToString());
 
     private FileStream? _snapshot;
+    private bool _isInBatch;
 
     public long StateBytes => Number("select page_count * page_size from pragma_page_count, pragma_page_size");
+
+    public bool ChecksOnlyFormat => true;
 
     public string? WhyUnreadable(ReadOnlyMemory<byte> command)
     {
         try
         {
-            return Payment.FromBytes(command) is { } payment ? payment.Problem() : "the payment is null";
+            Commands.Read(command);
+            return null;
         }
         catch (JsonException problem)
         {
@@ -46,19 +50,32 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
     public ValueTask<Account> ApplyAsync(
         LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
-        ResumeCheckpoints();
+        if (!_isInBatch)
+            BeginBatch();
 
-        var (id, name, amount, memo) = Payment.FromBytes(command)!;
-        if (Find("select balance, payments from payments where id = ?1", id) is { } earlier)
+        var payment = Commands.Read(command);
+        if (Find("select balance, payments from payments where id = ?1", payment.Id) is { } earlier)
             return new(earlier);
 
-        var before = AccountOf(name);
-        var after = new Account(before.Balance + amount, before.Payments + 1);
-        Execute("begin");
-        Execute("replace into accounts values (?1, ?2, ?3)", name, after.Balance, after.Payments);
-        Execute("insert into payments values (?1, ?2, ?3, ?4)", id, after.Balance, after.Payments, memo ?? "");
-        Execute("commit");
+        var after = new Account(0, 0);
+        foreach (var (name, amount) in payment.Postings())
+        {
+            var before = AccountOf(name);
+            after = new Account(before.Balance + amount, before.Payments + 1);
+            Execute("replace into accounts values (?1, ?2, ?3)", name, after.Balance, after.Payments);
+        }
+
+        Execute(
+            "insert into payments values (?1, ?2, ?3, ?4)",
+            payment.Id, after.Balance, after.Payments, payment.Memo ?? "");
         return new(after);
+    }
+
+    public ValueTask EndBatchAsync(CancellationToken cancellationToken)
+    {
+        Execute("commit");
+        _isInBatch = false;
+        return ValueTask.CompletedTask;
     }
 
     public ValueTask<Account> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
@@ -88,6 +105,13 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
     }
 
     public void Dispose() => _database.Dispose();
+
+    private void BeginBatch()
+    {
+        ResumeCheckpoints();
+        Execute("begin");
+        _isInBatch = true;
+    }
 
     /// <summary>Lets SQLite write to the main file again, once the server has disposed the snapshot's stream.</summary>
     private void ResumeCheckpoints()

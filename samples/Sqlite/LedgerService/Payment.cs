@@ -1,23 +1,27 @@
-using System.Text.Json;
+using System.Text.Json.Serialization;
 
 namespace Samples;
 
-/// <summary>The only command. The client chooses its id, and sends the same one with each retry.</summary>
+/// <summary>
+/// The command. The client chooses its id, and sends the same one with each retry. With <c>From</c>, it is a transfer
+/// from another account, which the previous build cannot read.
+/// </summary>
+[JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
 public sealed record Payment(string Id, string Account, int Amount, string? Memo = null)
 {
-    private const int LongestName = 100;
-    private const int LongestMemo = 100_000;
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public string? From { get; init; }
 
-    public static Payment? FromBytes(ReadOnlyMemory<byte> bytes) => JsonSerializer.Deserialize<Payment>(bytes.Span);
+    /// <summary>The changes of the accounts. The last one gives the result.</summary>
+    public IEnumerable<(string Account, long Amount)> Postings() =>
+        From is null ? [(Account, Amount)] : [(From, -(long)Amount), (Account, Amount)];
 
-    public byte[] ToBytes() => JsonSerializer.SerializeToUtf8Bytes(this);
-
-    public string? Problem() =>
-        Id?.Length is not (> 0 and <= LongestName) ? $"id needs 1 to {LongestName} characters"
-        : Account?.Length is not (> 0 and <= LongestName) ? $"account needs 1 to {LongestName} characters"
-        : Memo?.Length > LongestMemo ? $"memo has more than {LongestMemo} characters"
-        : null;
+    /// <summary>Why the service does not take this payment today.</summary>
+    public string? Problem(IConfiguration settings)
+    {
+        if (From is not null && !settings.GetValue<bool>("Transfers"))
+            return "transfers are not switched on";
+        return Limits.OfName("id", Id) ?? Limits.OfName("account", Account) ?? Limits.OfMemo(Memo)
+            ?? (From is null ? null : Limits.OfName("from", From));
+    }
 }
-
-/// <summary>The result of a payment or a query.</summary>
-public sealed record Account(long Balance, long Payments);

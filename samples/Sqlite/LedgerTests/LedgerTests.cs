@@ -6,12 +6,12 @@ namespace Samples;
 
 public sealed class LedgerTests
 {
-    private const int Servers = 3;
-
     // A payment takes about 1 KB of the log, so the servers take several snapshots.
-    private const string Settings = "--Raft:Id={i} --Raft:DataDirectory=data --Raft:AllowPlaintext=true "
+    internal const string Settings = "--Raft:Id={i} --Raft:DataDirectory=data --Raft:AllowPlaintext=true "
         + "--Raft:Members:1=ledger1:7101 --Raft:Members:2=ledger2:7101 --Raft:Members:3=ledger3:7101 "
         + "--Raft:ListenAddress=0.0.0.0:7101 --Raft:SnapshotEveryEntries=10";
+
+    private const int Servers = 3;
 
     [Fact]
     public void EachPaymentCountsOnce() => ProgramTest.Of(
@@ -34,16 +34,14 @@ public sealed class LedgerTests
 
         public static async Task PayAsync()
         {
-            var server = 1;
+            var requests = 0;
             for (var number = 1; number <= Payments; number++)
             {
                 var payment = new Payment($"payment-{number}", "alice", Amount: 10, Memo: new string('x', 1000));
                 Account? account;
-                while ((account = await TryPayAsync(server, payment)) is null)
-                {
+                // Like a round-robin balancer, the client knows nothing of the leader.
+                while ((account = await TryPayAsync(server: (requests++ % Servers) + 1, payment)) is null)
                     Retries++;
-                    server = (server % Servers) + 1;
-                }
 
                 Assert.Equal(new Account(10 * number, number), account);
                 _confirmed = number;

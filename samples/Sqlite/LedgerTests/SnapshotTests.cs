@@ -21,11 +21,13 @@ public sealed class SnapshotTests : IDisposable
         using var read = new SqliteCommand("begin; select count(*) from payments", reader);
         read.ExecuteScalar();
         await ledger.ApplyAsync(new LogIndex(1), new Payment("before", "alice", 10).ToBytes(), default);
+        await ledger.EndBatchAsync(default);
 
         var cut = ledger.CutAsync(default);
         reader.Close();
         await using var snapshot = await cut;
         await ledger.ApplyAsync(new LogIndex(2), new Payment("after", "alice", 10).ToBytes(), default);
+        await ledger.EndBatchAsync(default);
 
         using var copy = new Ledger(Path.Combine(_folder.FullName, "second.db"));
         await copy.RestoreAsync(snapshot, default);

@@ -51,6 +51,7 @@ public sealed class WireSampleTests
         (FrameKind.Hello, _) => Hello.TryRead(frame.Body, out _, out error),
         (FrameKind.HelloReply, _) => Hello.TryReadReply(frame.Body, out _, out _, out error),
         (FrameKind.PeerMessage, 1) => MessageCodec.TryRead(frame.Body, out _, out error),
+        (FrameKind.PeerMessage, 15) => (error = CommandMessage.Read(frame) is null ? "malformed" : null) is null,
         (FrameKind.Request, 2) => AdministrationCodec.TryRead(frame.Body, out _, out error),
         (FrameKind.Request, 3) => CommandCodec.TryRead(frame.Body, int.MaxValue, out _, out error),
         (FrameKind.Rejection, _) => ReplyCodec.TryReadRejection(frame.Body, out _, out error),
@@ -92,6 +93,10 @@ public sealed class WireSampleTests
         Add("refusal", Reply(KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, 3, 4)));
         Add("rejection", ReplyCodec.WriteRejection(frames, 3, new("busy")));
         Add("progress", new ProgressReport(9, [3, 4, 9], [5]).Write(frames));
+        Add("forward", new ForwardedCommand(new(2), 3, "command"u8.ToArray()).Write(frames, group, default));
+        Add("placement", new CommandPlacement(new(2), 3, ProposalStatus.Appended, new(5), null)
+            .Write(frames, group, default));
+        Add("dropped", new DroppedEntry(new(2), new(5), "why").Write(frames, group, default));
         return samples;
 
         byte[] Reply(KvResult result) =>
