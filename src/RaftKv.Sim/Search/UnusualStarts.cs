@@ -64,8 +64,9 @@ internal static class UnusualStarts
             voters: 2, new(At: 1, TimeOut, 1), new(At: 1, TimeOut, 2), new(Calm, TimeOut, 1), new(Calm, TimeOut, 2))
             with { HasSlowDisks = true, PreVoters = 0, QuorumCheckers = 0 },
 
-        // A leader removes its only follower during a transfer, which a busy link prolongs.
-        Of(voters: 2, Ask(Remove, 2), Ask(Transfer, 2), new(Calm + 3, Die, 2), new(Calm + 100, BusyLink, 1, 2)),
+        LeftAloneInTransfer,
+        LeftAloneInTransfer with { QuorumCheckers = 0 },
+        LeftAloneInTransfer with { LeaseTakers = CoreSettings.AllServers },
 
         // A leader with leases has lost a link, and its disk hangs. So it commits nothing, and keeps its quorum.
         Of(
@@ -75,6 +76,10 @@ internal static class UnusualStarts
             LeaseTakers = CoreSettings.AllServers,
         },
     ];
+
+    /// <summary>A leader removes its only follower during a transfer, which a busy link prolongs.</summary>
+    private static CoreSettings LeftAloneInTransfer =>
+        Of(voters: 2, Ask(Remove, 2), Ask(Transfer, 2), new(Calm + 3, Die, 2), new(Calm + 50, BusyLink, 1, 2));
 
     private static Deviation Ask(DeviationKind change, int member) => new(Calm, change, Server: 1, member);
 
