@@ -21,6 +21,9 @@ internal sealed class SickMinorityPhase
     private const int ReleaseAt = 6;
     private const int End = ReleaseAt + AvailabilityCheck.LimitInTimeouts + 1;
 
+    /// <summary>The election timeouts in which the others notice that a leader is sick, and replace it.</summary>
+    private const int SecondFailover = 5;
+
     private const string WatchedLock = "watched";
     private const string MembersLock = "in-member";
 
@@ -64,7 +67,10 @@ internal sealed class SickMinorityPhase
         var members = new SickMembers(_world, _cluster.Hosts, Timeout) { HealthyLink = PlainCluster.Link };
         foreach (var (victim, sickness) in _cluster.Machines.Zip(_sicknesses))
             members.Begin(victim, sickness, Timeout * (End + 1), _world.Choose);
-        if (!SickMinoritySettings.HasSlowLinks(_settings.First))
+        // A sick leader may hand over to the other sick member. A call then has to outlast a second failover.
+        if (_settings is { HitsLeader: true, Second: not null })
+            _check.Excuse(() => _cluster.Leader == _cluster.Machines[1], limit: Timeout * SecondFailover);
+        else if (!SickMinoritySettings.HasSlowLinks(_settings.First))
             _etcd.FlawlessFrom = _world.Now + (Timeout * AvailabilityCheck.LimitInTimeouts);
         _world.Sleep(Timeout * ReleaseAt);
         Post(ReleaseLocksAsync);
