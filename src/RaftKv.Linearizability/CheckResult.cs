@@ -15,6 +15,11 @@ public sealed partial record CheckResult
     /// </summary>
     public long? ProvedUntil { get; init; }
 
+    /// <summary>
+    /// If the verdict is <see cref="Verdict.Unknown"/> and the model is the likely cause, what to change in it.
+    /// </summary>
+    public string? Advice { get; init; }
+
     /// <summary>The number of steps that the search took. It is the same on every machine.</summary>
     public long Steps { get; init; }
 }

@@ -38,8 +38,11 @@ public static partial class Checker
         ArgumentNullException.ThrowIfNull(history);
         var meter = new BudgetMeter(budget);
         var proved = new ProvedPrefix();
-        var verdict = DecideGuarded(model, AsArray(history), meter, proved: proved);
-        return new CheckResult(verdict, verdict == Verdict.Unknown ? proved.Until : null, meter.Steps);
+        var guard = StateGuard.For<TState>(model, StateGuard.UsualEffort);
+        var verdict = DecideGuarded(model, AsArray(history), meter, proved: proved, guard: guard);
+        return verdict == Verdict.Unknown
+            ? new CheckResult(verdict, proved.Until, meter.Steps) { Advice = guard?.Advice }
+            : new CheckResult(verdict, provedUntil: null, meter.Steps);
     }
 
     /// <summary>
@@ -128,17 +131,16 @@ public static partial class Checker
         BudgetMeter meter,
         List<IEnumerable<int>>? orders = null,
         ProvedPrefix? proved = null,
-        Refutation? refuted = null)
+        Refutation? refuted = null,
+        StateGuard? guard = null)
         where TInput : notnull
     {
         OperationOrigins.RequireOwn(model, history);
-        var guard = StateGuard.For<TState>(model, StateGuard.UsualEffort);
+        guard ??= StateGuard.For<TState>(model, StateGuard.UsualEffort);
         if (guard is not null)
             refuted ??= new Refutation();
         var verdict = Decide(model, history, meter, orders, proved, refuted, guard);
-        if (verdict == Verdict.Unknown)
-            guard?.RequireEquality();
-        if (verdict == Verdict.Illegal && guard is { HasSeenAll: false })
+        if (verdict == Verdict.Illegal && guard is { HasMissedSteps: true })
         {
             var part = Array.ConvertAll(refuted!.Part.Source, index => history[index]);
             Decide(model, part, meter.Share(GuardedSteps), guard: StateGuard.For<TState>(model, StateGuard.HighEffort));
@@ -223,11 +225,21 @@ public static partial class Checker
                 undecided.Add(Search(all, seen is null ? null : Search(seen, null)));
         }
 
+        var comparesElements = false;
+
         CombinedSearch Search(Part part, CombinedSearch? simpler) =>
             new(part, new StateSpace<TState, TInput, TOutput>(model, history, part, meter, guard), meter, simpler);
 
         for (var turn = FirstTurnSteps; undecided.Count > 0; turn *= 2)
         {
+            // A search relies on the numbers of its states, so another equality needs new searches.
+            if (guard is { NeedsElements: true } && !comparesElements)
+            {
+                comparesElements = true;
+                undecided.ForEach(search => search.Release());
+                undecided = undecided.ConvertAll(search => Search(search.Part, simpler: null));
+            }
+
             for (var i = undecided.Count - 1; i >= 0; i--)
             {
                 var verdict = undecided[i].Run(turn);

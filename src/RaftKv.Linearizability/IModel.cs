@@ -1,3 +1,5 @@
+using RaftKv.Linearizability.Explanations;
+
 namespace RaftKv.Linearizability;
 
 /// <summary>
@@ -32,7 +34,7 @@ public partial interface IModel<TState, TInput, TOutput>
     /// client.
     /// </summary>
     string Describe(TInput input, Outcome<TOutput> outcome) =>
-        outcome.IsKnown ? $"{input} = {outcome.Value}" : $"{input}";
+        ValueText.OwnOrOf(input) + (outcome.IsKnown ? $" = {ValueText.OwnOrOf(outcome.Value)}" : "");
 
     /// <summary>
     /// The equality of states. Arrays and the collections of .NET need none, but a class or a record that contains them

@@ -80,13 +80,13 @@ public sealed class OwnModelTests
     }
 
     [Fact]
-    public void A_record_with_a_collection_is_refused_only_if_the_check_comes_to_no_verdict()
+    public void A_record_with_a_collection_gets_advice_if_the_check_comes_to_no_verdict()
     {
-        var refusal = Assert.Throws<ArgumentException>(
-            () => CheckSum(new Sums([0]), state => state.All[0], sum => new([sum])));
+        var result = ResultOfSum(new Sums([0]), state => state.All[0], sum => new([sum]), rounds: 40);
 
-        Assert.Contains("type Sums are not Equal", refusal.Message);
-        Assert.Contains("States", refusal.Message);
+        Assert.Equal(Verdict.Unknown, result.Verdict);
+        Assert.Contains("type Sums are not Equal", result.Advice);
+        Assert.Contains("States", result.Advice);
         Assert.Equal(Verdict.Illegal, CheckSum(new Sums([0]), state => state.All[0], sum => new([sum]), rounds: 2));
     }
 
@@ -167,8 +167,79 @@ public sealed class OwnModelTests
         Assert.StartsWith("id=o800 ", Assert.Single(page.Split("<div "), div => div.Contains("'op core' title")));
     }
 
+    [Fact]
+    public void Elements_that_are_equal_by_their_ids_are_still_different_states()
+    {
+        var model = new Model<ImmutableList<Row>>([new(1, 0)], (state, input, outcome, out next) =>
+        {
+            next = input > 0 ? [new(1, input)] : state;
+            return input > 0 || !outcome.IsKnown || outcome.Value == state[0].Value;
+        });
+
+        for (var seed = 0; seed < 200; seed++)
+            Assert.Equal(Verdict.Linearizable, Checker.Check(model, Legal(seed, 300, (_, input) => input)).Verdict);
+    }
+
+    [Fact]
+    public void A_legal_history_stays_legal_when_the_search_begins_to_compare_elements()
+    {
+        var model = new Model<int[]>([0], (state, input, outcome, out next) =>
+        {
+            next = input > 0 ? [(state[0] + input) % 7] : state;
+            return input > 0 || !outcome.IsKnown || outcome.Value == state[0];
+        });
+
+        for (var seed = 0; seed < 200; seed++)
+        {
+            var history = Legal(seed, 1000, (sum, input) => (sum + input) % 7);
+            Assert.Equal(Verdict.Linearizable, Checker.Check(model, history).Verdict);
+        }
+    }
+
+    [Fact]
+    public void A_state_may_remember_its_successors()
+    {
+        var model = new Model<Interned>(new(0), (state, input, outcome, out next) =>
+        {
+            next = input > 0 ? state.With(input) : state;
+            return input > 0 || !outcome.IsKnown || outcome.Value == state.Count;
+        });
+
+        Assert.Equal(Verdict.Linearizable, Checker.Check(model, Legal(1, 40, (count, _) => count + 1)).Verdict);
+    }
+
+    [Fact]
+    public void An_answer_that_is_an_array_or_null_has_words()
+    {
+        IModel<int, string, int[]> model = new WithoutWords();
+
+        Assert.Equal("read = [1, 2]", model.Describe("read", new([1, 2])));
+        Assert.Equal("read = null", model.Describe("read", new(null!)));
+    }
+
+    /// <summary>Writes and reads of one number, each of which overlaps a few others. The input 0 reads.</summary>
+    private static Operation<int, int>[] Legal(int seed, int count, Func<int, int, int> write)
+    {
+        var (random, value) = (new Random(seed), 0);
+        var history = new Operation<int, int>[count];
+        for (var at = 0; at < count; at++)
+        {
+            var input = random.Next(2) * random.Next(1, 5);
+            value = input > 0 ? write(value, input) : value;
+            var moment = 100 + (10 * at);
+            history[at] = new(at, input, input > 0 ? 0 : value, moment - random.Next(40), moment + random.Next(40));
+        }
+
+        return history;
+    }
+
+    private static Verdict CheckSum<TState>(
+        TState zero, Func<TState, int> read, Func<int, TState> of, int rounds = 40) =>
+        ResultOfSum(zero, read, of, rounds).Verdict;
+
     /// <summary>Rounds of three concurrent adds, whose orders lead to equal states, and then a wrong read.</summary>
-    private static Verdict CheckSum<TState>(TState zero, Func<TState, int> read, Func<int, TState> of, int rounds = 40)
+    private static CheckResult ResultOfSum<TState>(
+        TState zero, Func<TState, int> read, Func<int, TState> of, int rounds)
     {
         var model = new Model<TState>(zero, (state, input, outcome, out next) =>
         {
@@ -177,7 +248,7 @@ public sealed class OwnModelTests
         });
         var adds = Enumerable.Range(0, 3 * rounds)
             .Select(i => new Operation<int, int>(i % 3, 1 + (i % 3), 0, i / 3 * 2, (i / 3 * 2) + 1));
-        return Checker.Check(model, [.. adds, new(0, 0, -1, 1000, 1001)], _budget).Verdict;
+        return Checker.Check(model, [.. adds, new(0, 0, -1, 1000, 1001)], _budget);
     }
 
     private sealed class Model<TState>(TState initial, Rule<TState> rule) : IModel<TState, int, int>
@@ -189,6 +260,29 @@ public sealed class OwnModelTests
     }
 
     private sealed record Sums(int[] All);
+
+    private sealed record Row(int Id, int Value)
+    {
+        public bool Equals(Row? other) => other?.Id == Id;
+
+        public override int GetHashCode() => Id;
+    }
+
+    private sealed class Interned(int count)
+    {
+        private readonly Dictionary<int, Interned> _next = [];
+
+        public int Count => count;
+
+        public Interned With(int element) => _next.GetValueOrDefault(element) ?? (_next[element] = new(count + 1));
+    }
+
+    private sealed class WithoutWords : IModel<int, string, int[]>
+    {
+        public int Initial => 0;
+
+        public bool Step(int state, string input, Outcome<int[]> outcome, out int next) => (next = state) == 0;
+    }
 
     private sealed class Cell
     {

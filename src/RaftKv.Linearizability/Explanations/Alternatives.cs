@@ -30,11 +30,16 @@ internal sealed class AlternativeFinder<TState, TInput, TOutput>(
     private const int ElementsMax = 16;
     private const long LeastSteps = 1 << 18;
 
+    /// <summary>Each step of a list or a set copies all its elements.</summary>
+    private const int StepsOfCollectionMax = 4096;
+
     private readonly Operation<TInput, TOutput> _wrong = prefix.Operations[prefix.Last];
 
     public Alternatives Find()
     {
-        if (OrderWithoutAnswer() is not { } order)
+        var isLongCollection = model is KvModel { DataType.KeepsElements: true }
+            && prefix.Operations.Length > StepsOfCollectionMax;
+        if (isLongCollection || OrderWithoutAnswer() is not { } order)
             return Alternatives.None;
         // If later answers rely on the operation, it has its place. Otherwise it can follow all that ended before it.
         var own = order.IndexOf(prefix.Last);
@@ -46,14 +51,14 @@ internal sealed class AlternativeFinder<TState, TInput, TOutput>(
 
         var (answers, states) = (new List<string>(), new List<string>());
         var state = model.Initial;
-        for (var place = 0; place <= last; place++)
+        for (var place = 0; place <= last && meter.CheckClockEvery(place); place++)
         {
             if (place >= first)
             {
                 var rest = order[place..];
                 answers.AddRange(AnswersIn(state).Where(answer => Explains(state, answer, rest)).Take(ShownMax)
                     .Select(answer => model.Describe(_wrong.Input, answer)));
-                if (Explains(state, default, rest) && model is not KvModel && TextOf(state) is { } text)
+                if (Explains(state, default, rest) && model is not KvModel && ValueText.Of(state) is { } text)
                     states.Add(text);
             }
 
@@ -62,15 +67,6 @@ internal sealed class AlternativeFinder<TState, TInput, TOutput>(
         }
 
         return new([.. answers.Distinct().Take(ShownMax)], [.. states.Distinct().Take(ShownMax)]);
-    }
-
-    /// <summary>A state in words; null if its type has none.</summary>
-    private static string? TextOf(object? state)
-    {
-        if (StateEquality.PartsOf(state) is not { } parts)
-            return $"{state ?? "null"}" is var text && text != state?.GetType().ToString() ? text : null;
-        var texts = parts.Take(ElementsMax + 1).Select((part, at) => at < ElementsMax ? TextOf(part) ?? "?" : "…");
-        return $"[{string.Join(", ", texts)}]";
     }
 
     private List<int>? OrderWithoutAnswer()

@@ -1,4 +1,3 @@
-using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -34,7 +33,7 @@ internal sealed class StateContents
 
         void Add(object? owner)
         {
-            if (owner is not null && HasStateInside(owner) && seen.Add(owner))
+            if (owner is not null && !ImmutableTypes.Contain(owner.GetType()) && HasStateInside(owner) && seen.Add(owner))
                 _slots.AddRange(SlotsOf(owner).Take(SlotsMax - _slots.Count).Select(slot => (slot, slot.Value)));
         }
     }
@@ -50,20 +49,7 @@ internal sealed class StateContents
         || StateEquality.IsCollectionOfDotNet(value.GetType())
         || (value is not (Enum or Delegate) && value.GetType().Namespace?.Split('.')[0] != nameof(System));
 
-    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "A missing field only hides a mistake.")]
-    private static IEnumerable<Slot> SlotsOf(object owner)
-    {
-        if (owner is Array array)
-            return Enumerable.Range(0, array.Rank == 1 ? array.Length : 0).Select(at => new Slot(owner, null, at));
-        const BindingFlags Own =
-            BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
-        var slots = new List<Slot>();
-        for (var type = owner.GetType(); type is not null; type = type.BaseType)
-        {
-            foreach (var field in type.GetFields(Own).Where(field => !field.FieldType.IsPointer))
-                slots.Add(new Slot(owner, field, 0));
-        }
-
-        return slots;
-    }
+    private static IEnumerable<Slot> SlotsOf(object owner) => owner is Array array
+        ? Enumerable.Range(0, array.Rank == 1 ? array.Length : 0).Select(at => new Slot(owner, null, at))
+        : ImmutableTypes.FieldsOf(owner.GetType()).Select(field => new Slot(owner, field, 0));
 }

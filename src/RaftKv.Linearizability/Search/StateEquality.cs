@@ -13,6 +13,8 @@ namespace RaftKv.Linearizability.Search;
 /// </remarks>
 internal static class StateEquality
 {
+    private const int FieldDepthMax = 8;
+
     public static IEqualityComparer<TState> ByElements<TState>() => EqualityComparer<TState>.Create(
         static (one, other) => AreEqual(one, other, isElement: false), static state => Hash(state, isElement: false));
 
@@ -43,12 +45,24 @@ internal static class StateEquality
     private static bool AreEqual(object? one, object? other, bool isElement)
     {
         if (PartsOf(one, isElement) is not { } parts || PartsOf(other, isElement) is not { } otherParts)
-            return Equals(one, other);
+            return AreSame(one, other, FieldDepthMax);
         if (one!.GetType() != other!.GetType())
             return false;
         using var next = otherParts.GetEnumerator();
         var areElements = isElement || one is not ITuple;
         return parts.All(part => next.MoveNext() && AreEqual(part, next.Current, areElements)) && !next.MoveNext();
+    }
+
+    /// <summary>An element's own <c>Equals</c> may compare only an id, so its fields must be the same, too.</summary>
+    private static bool AreSame(object? one, object? other, int depth)
+    {
+        if (one is null || other is null || ReferenceEquals(one, other))
+            return ReferenceEquals(one, other);
+        var type = one.GetType();
+        if (depth == 0 || type != other.GetType() || !one.Equals(other))
+            return false;
+        return type.IsPrimitive || one is string || Array.TrueForAll(
+            ImmutableTypes.FieldsOf(type), field => AreSame(field.GetValue(one), field.GetValue(other), depth - 1));
     }
 
     private static int Hash(object? value, bool isElement)

@@ -56,9 +56,6 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
     // Memory for an entry of <c>_lost</c>.
     private const int LostBytes = 64;
 
-    // A search with this many states does not end soon. A long history may need more, in proportion to its length.
-    private const int StatesOfEndlessSearch = 1 << 20;
-
     private readonly IModel<TState, TInput, TOutput> _model;
     private readonly StateGuard? _guard;
     private readonly BudgetMeter? _meter;
@@ -69,8 +66,8 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
     private readonly ObservedStrings? _observed;
     private readonly string _key = "";
     private readonly List<TState> _states = [];
-    private Dictionary<Wrapped, int> _stateNumbers;
-    private IEqualityComparer<TState> _equality;
+    private readonly Dictionary<Wrapped, int> _stateNumbers;
+    private readonly IEqualityComparer<TState> _equality;
 
     // The number of states at which the equality is tested next. An order without detours needs fewer.
     private long _statesOfNextTest;
@@ -96,7 +93,7 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
         StateGuard? guard = null)
     {
         (_model, _meter, _guard) = (model, meter, guard);
-        _equality = model.States;
+        _equality = guard is { NeedsElements: true } ? StateEquality.ByElements<TState>() : model.States;
         _statesOfNextTest = guard is null ? long.MaxValue : (2L * part.Count) + 64;
         _stateNumbers = new Dictionary<Wrapped, int>(new WrappedComparer(_equality));
         _ = NumberOf(model.Initial);
@@ -248,7 +245,7 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
         var isPossible = _model.Step(_states[state], input, outcome, out var after);
         allocated = GC.GetAllocatedBytesForCurrentThread() - allocated;
         if (contents is not null)
-            RequireUnchanged(contents, _states[state], operationClass, isPossible);
+            RequireUnchanged(contents, _states[state], operationClass, isPossible, after);
         if (!isPossible)
             return Impossible;
         var known = _states.Count;
@@ -260,17 +257,25 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
         return next;
     }
 
-    private void RequireUnchanged(StateContents contents, TState state, int operationClass, bool wasPossible)
+    private void RequireUnchanged(
+        StateContents contents, TState state, int operationClass, bool wasPossible, TState next)
     {
+        if (!contents.Changed().Any())
+            return;
         var (input, outcome) = _classes[operationClass];
-        _guard!.After(
-            contents, state, () => _model.Step(state, input, outcome, out _) == wasPossible,
-            () => _model.Describe(input, outcome));
+        var isCache = _guard!.AreFirstChanges(contents);
+        var between = new StateContents(state, _model);
+        var isRepeatable = _model.Step(state, input, outcome, out var again) == wasPossible;
+        // A state may remember its successors. It then returns the very same one again, and not a copy.
+        if (isRepeatable && ReferenceEquals(again, next) && !ReferenceEquals(next, state))
+            _guard.StopWatching();
+        else if (!(isCache && isRepeatable && _guard.AreFirstChanges(between)))
+            throw StateGuard.Refusal(_model.Describe(input, outcome));
     }
 
     /// <summary>
     /// Repeats a step that has led to a new state. If that gives yet another one, the states need a better equality.
-    /// Comparing elements costs time, so it begins only now, when the search has many states.
+    /// Comparing elements costs time, so the checker asks for that only now, when the search has many states.
     /// </summary>
     private void TestEquality(int state, int operationClass, TState after)
     {
@@ -278,19 +283,11 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
         var (input, outcome) = _classes[operationClass];
         if (!_model.Step(_states[state], input, outcome, out var again) || _equality.Equals(after, again))
             return;
-        var byElements = StateEquality.ByElements<TState>();
-        if (!byElements.Equals(after, again))
-        {
+        var isDefault = ReferenceEquals(_equality, EqualityComparer<TState>.Default);
+        if (isDefault && StateEquality.ByElements<TState>().Equals(after, again))
+            _guard!.NeedsElements = true;
+        else
             _guard!.NoteMissingEquality(after?.GetType() ?? typeof(TState));
-            if (_states.Count >= Math.Max(StatesOfEndlessSearch, 64L * Classes.Length))
-                _guard.RequireEquality();
-            return;
-        }
-
-        _equality = byElements;
-        _stateNumbers = new Dictionary<Wrapped, int>(new WrappedComparer(byElements));
-        for (var number = 0; number < _states.Count; number++)
-            _stateNumbers.TryAdd(new Wrapped(_states[number]), number);
     }
 
     private int ClassOf(in Operation<TInput, TOutput> operation)

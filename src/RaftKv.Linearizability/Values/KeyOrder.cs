@@ -32,7 +32,7 @@ internal sealed class KeyOrder
     // value after each append.
     private readonly GrownValues? _grown;
     private readonly Dictionary<int, string?> _bases = [];
-    private readonly Dictionary<int, string> _grownTo = [];
+    private readonly Dictionary<int, ReadOnlyMemory<char>> _grownTo = [];
 
     private readonly List<int> _certainWriters = [];
     private readonly Chains _chains;
@@ -145,8 +145,7 @@ internal sealed class KeyOrder
         foreach (var append in appends)
         {
             length += _accesses[append].Value!.Length;
-            if (!_grownTo.ContainsKey(append))
-                _grownTo.Add(append, value[..length]);
+            _grownTo.TryAdd(append, value.AsMemory(0, length));
             if (!Follow(append, last, start))
                 return false;
             last = append;
@@ -366,8 +365,12 @@ internal sealed class KeyOrder
     /// <summary>Finds the value of a node. Returns false if another node may have the same value.</summary>
     private bool IsUnique(int node, out string? value)
     {
-        if (_grownTo.TryGetValue(node, out value))
+        if (_grownTo.TryGetValue(node, out var grown))
+        {
+            value = grown.ToString();
             return true;
+        }
+
         value = node == _initialNode ? _initial : _accesses[node].Value;
         return (node == _initialNode || _accesses[node].Effect == AccessEffect.Write)
             && _nodes.SameValue[WriterOf(value) - 1] == None

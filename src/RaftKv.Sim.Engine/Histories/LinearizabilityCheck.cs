@@ -25,10 +25,11 @@ internal static class LinearizabilityCheck
         where TInput : notnull
     {
         var budget = isUsersModel ? HistoryBudget.OfUsersModel : HistoryBudget.Budget;
-        var verdict = Checker.Check(model, history, budget).Verdict;
-        if (verdict == Verdict.Unknown)
-            run.Undecided = isUsersModel ? HistoryBudget.ExceededByUsersModel : HistoryBudget.Exceeded;
-        if (verdict != Verdict.Illegal)
+        var result = Checker.Check(model, history, budget);
+        var exceeded = isUsersModel ? HistoryBudget.ExceededByUsersModel : HistoryBudget.Exceeded;
+        if (result.Verdict == Verdict.Unknown)
+            run.Undecided = result.Advice is { } advice ? $"{exceeded} {advice}" : exceeded;
+        if (result.Verdict != Verdict.Illegal)
             return null;
 
         var at = Checker.FirstImpossibleReturn(model, history, budget)
