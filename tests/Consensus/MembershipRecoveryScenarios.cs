@@ -158,6 +158,28 @@ public sealed class MembershipRecoveryScenarios
         Assert.True(cluster[4].Raft.IsBlank);
     }
 
+    /// <summary>With only the start of the log, it would elect a candidate that has missed its demotion.</summary>
+    [Fact]
+    public void A_demoted_voter_that_lost_its_disk_begins_with_a_snapshot_from_after_its_demotion()
+    {
+        var cluster = TestCluster.Founded(size: 3);
+        var leader = cluster[1];
+        Assert.Null(cluster.Change(1, (Demote, 3)));
+        cluster.Replace(3, new TestServer(3, 0));
+        for (var beat = 0; beat < 5; beat++)
+            cluster.Heartbeat(1);
+        Assert.True(cluster[3].Raft.IsBlank);
+        Assert.False(leader.Raft.NeedsSnapshotForRefill(leader.Raft.ConfigurationIndex.Previous));
+        Assert.True(leader.Raft.NeedsSnapshotForRefill(leader.Raft.ConfigurationIndex));
+
+        leader.Apply();
+        leader.Step(Input.SnapshotTaken(new(leader.Raft.LastIndex, leader.Raft.Term), compactThrough: LogIndex.Zero));
+        for (var beat = 0; beat < 5; beat++)
+            cluster.Heartbeat(1);
+
+        Assert.Equal(leader.Raft.Snapshot, cluster[3].Raft.Snapshot);
+    }
+
     [Fact]
     public void A_leader_stops_a_snapshot_if_the_voter_loses_its_disk()
     {

@@ -67,7 +67,11 @@ internal sealed class Conduct
             CheckOldestSnapshot();
         var getsVoteBySnapshot = input.Kind == InputKind.SnapshotStored && before.IsNonVoter
             && _raft.Configuration.IsVoter(_raft.Id);
-        if (getsVoteBySnapshot || (before.Role == Role.Leader && _raft.Role == Role.Follower))
+        var stepsDown = before.Role == Role.Leader && _raft.Role == Role.Follower;
+        var longestOfOthers = Timeout * (RaftOptions.HighestPriority + 2);
+        if (stepsDown && input.Kind == Input.EntryRefusedKind)
+            Require(_raft.ElectionDeadline - _raft.Now > longestOfOthers, "let the others stand first");
+        else if (getsVoteBySnapshot || stepsDown)
             RequireWholeTimeout();
     }
 

@@ -8,6 +8,7 @@ internal enum CoreRule
 {
     BlankVoterStaysOut,
     LearnerRefilled,
+    DemotedVoterRefilled,
     LearnerStands,
     LearnerLeads,
     PromiseKept,
@@ -28,7 +29,9 @@ internal enum CoreRule
     BusyLinkCounts,
     PauseRestartsTimeouts,
     LoneLeaderEndsTransfer,
+    RefusedLeaderYields,
     ChangeNeedsMajority,
+    StuckVoterIsAbsent,
     PromotionWaits,
 
     /// <summary>No rule, but what the rules of elections are for: a commit after a server has died for good.</summary>
@@ -44,6 +47,7 @@ internal static class CoreRuleNames
         {
             CoreRule.BlankVoterStaysOut => "a blank server gives no vote",
             CoreRule.LearnerRefilled => "a wiped learner is refilled",
+            CoreRule.DemotedVoterRefilled => "a demoted voter is refilled",
             CoreRule.LearnerStands => "a learner stands",
             CoreRule.LearnerLeads => "a learner leads",
             CoreRule.PromiseKept => "a promise keeps a server from voting",
@@ -64,7 +68,9 @@ internal static class CoreRuleNames
             CoreRule.BusyLinkCounts => "a busy link counts as contact",
             CoreRule.PauseRestartsTimeouts => "a pause restarts the timeouts",
             CoreRule.LoneLeaderEndsTransfer => "a leader that is left alone ends its transfer",
+            CoreRule.RefusedLeaderYields => "a leader with an unreadable entry lets the others stand first",
             CoreRule.ChangeNeedsMajority => "a change waits for a majority that answers",
+            CoreRule.StuckVoterIsAbsent => "a change does not count on a voter that stores nothing",
             CoreRule.PromotionWaits => "a promotion waits for its learner",
             CoreRule.MinorityDead => "the others commit while a minority is dead",
         };

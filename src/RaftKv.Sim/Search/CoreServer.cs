@@ -178,13 +178,16 @@ internal sealed class CoreServer
         CarryOut(effects);
         if (isStateMachineFree)
             ApplyCommitted(now, effects);
+        if (_snapshotWork.Count == 0 && Raft.NeedsSnapshotForRefill(Raft.AppliedIndex))
+            TakeSnapshot(Raft.AppliedIndex, keptEntries: (int)Raft.AppliedIndex.Value);
         Checks.Observe(Raft);
         CheckDisk();
         _cluster.NoteVoters(Raft);
         if (_awaitsRefill && !Raft.IsBlank)
         {
             _awaitsRefill = false;
-            _cluster.Rules.Reach(CoreRule.LearnerRefilled);
+            var isFounder = Raft.Id.Value <= _cluster.Settings.Voters;
+            _cluster.Rules.Reach(isFounder ? CoreRule.DemotedVoterRefilled : CoreRule.LearnerRefilled);
         }
 
         if (_writesInFlush == 0 && Disk.Queued.Count > 0)

@@ -35,6 +35,7 @@ internal enum DeviationKind
     Die,
     Spill,
     BusyLink,
+    RefuseEntry,
 }
 
 /// <summary>A departure from the calm run, in which nobody calls, and each message and each flush takes 1 ms.</summary>
@@ -85,6 +86,7 @@ internal sealed record Deviation(int At, DeviationKind Kind, int Server, int Oth
         DeviationKind.Die => $"n{Server} loses power for good",
         DeviationKind.Spill => $"n{Server} takes a snapshot, and keeps its entries only on its disk",
         DeviationKind.BusyLink => $"n{Server} notices that its link to n{Other} carries data",
+        DeviationKind.RefuseEntry => $"n{Server} learns that a majority cannot read one of its entries",
         _ => $"{Kind}",
     };
 }

@@ -162,8 +162,13 @@ internal static class Duties
         var promoted = raft.Configuration.Members.Where(member => member.Role == MemberRole.IncomingVoter);
         var silent = raft.Followers.Where(each => raft.Now - each.AnsweredAt >= raft.Timeout()).Select(each => each.Id);
         Require(raft, !promoted.Any(member => silent.Contains(member.Id)), "wait until a learner has caught up");
-        var hasQuorum = new Electorate(raft.Configuration).IsQuorum(responding.Append(raft.Id).Contains);
-        Require(raft, isAccepted == hasQuorum, "change its members exactly if a quorum responds");
+        var stuck = raft.Followers.Where(each => raft.Now - each.StoredAt >= raft.Timeout()).Select(each => each.Id);
+        var electorate = new Electorate(raft.Configuration);
+        var hasQuorum = electorate.IsQuorum(responding.Append(raft.Id).Contains);
+        var hasStoringQuorum = electorate.IsQuorum(responding.Except(stuck).Append(raft.Id).Contains);
+        rules.Reach(CoreRule.StuckVoterIsAbsent, hasQuorum && !isAccepted);
+        // Slow disks may give a stuck voter more time.
+        Require(raft, isAccepted ? hasQuorum : !hasStoringQuorum, "change its members if a quorum responds and stores");
     }
 
     private static void Require(Raft raft, bool isDone, string duty)

@@ -15,7 +15,7 @@ internal static class Explanations
             if (!IsTrue(notice, raft, before, input))
                 throw Duties.Neglected(raft, $"tell the truth in {notice}");
             if (notice.Kind is QuorumLost or HigherTerm or Transferred or NoVoter or DiskHangs or LeaderSilent
-                or ToldToStand or LeaderGone or LeaderStalled)
+                or ToldToStand or LeaderGone or LeaderStalled or EntryRefused)
                 reasons++;
         }
 
@@ -52,6 +52,7 @@ internal static class Explanations
         LeaderGone => notice.Peer != NodeId.None && notice.Peer == before.Leader,
         LeaderStalled => notice.Value >= raft.Timeout() && notice.Peer == before.Leader
             && input.Message is { Kind: MessageKind.PreVoteReply, PreVoteReply.Granted: true },
+        EntryRefused => before.Role == Role.Leader && input.Kind == Input.EntryRefusedKind,
         EntriesRemoved => notice.Value > before.Commit.Value && notice.Value <= before.Last.Value,
         FollowerSilent => notice.Value >= raft.Timeout() && raft.Configuration.Find(notice.Peer) is not null,
         FollowerNeedsSnapshot or FollowerLostData or FollowerReplicates => notice.Value < raft.Timeout(),

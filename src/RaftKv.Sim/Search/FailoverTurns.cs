@@ -17,9 +17,11 @@ internal sealed class FailoverTurns
         if (isPreferred)
             _delays[rank] = delay;
         var mayHurry = !Standing.Of(raft).IsNonVoter && raft.Options is { PreVote: true, CheckQuorum: true };
+        // A server whose demotion is not committed yet may have no voter to wait for.
+        var hasNoRival = raft.Configuration.Voters.All(voter => voter == gone);
         var isInTurn = isPreferred
             ? _delays.All(other => other.Key.CompareTo(rank) == other.Value.CompareTo(delay))
-            : _delays.All(other => other.Key > rank || other.Value < delay);
+            : hasNoRival || _delays.All(other => other.Key > rank || other.Value < delay);
         return mayHurry && raft.IsReplacingLeader && delay >= 0 && isInTurn;
     }
 }

@@ -99,6 +99,9 @@ internal static class FaultModel
             case BusyLink:
                 server.Post(Input.LinkBusy(other, TermOnLink(server.Raft, other)));
                 break;
+            case RefuseEntry:
+                server.Post(Input.EntryRefused(server.Raft.Term));
+                break;
             case Spill:
                 server.Spill();
                 break;
@@ -173,6 +176,7 @@ internal static class FaultModel
             Die when cluster.MayDie(server) => [0],
             Spill when leads && raft.AppliedIndex > raft.Snapshot.Index => [0],
             BusyLink => raft.Followers.Where(peer => raft.IsOverdue(peer.Id, server.Now)).Select(peer => peer.Id.Value),
+            RefuseEntry when leads && raft.LastIndex > raft.CommitIndex => [0],
             TimeOut when MayClocksJump(cluster) => [0],
             Refusal when !leads && raft.Leader != NodeId.None => [0],
             Read or LeaseRead when raft.Leader != NodeId.None => [0],
@@ -215,7 +219,14 @@ internal static class FaultModel
     /// its time as a learner could give a log to a voter that has lost its votes. Consensus/README.md names that limit.
     /// </summary>
     private static bool MayRefill(CoreServer server, CoreCluster cluster) =>
-        !server.Raft.IsBlank && !cluster.HasHadVote(server.Raft.Id);
+        !server.Raft.IsBlank && (!cluster.HasHadVote(server.Raft.Id) || IsDemotedFounder(server.Raft, cluster));
+
+    /// <summary>No late append can refill a founder. Only servers that have missed its demotion count on it.</summary>
+    private static bool IsDemotedFounder(Raft raft, CoreCluster cluster) =>
+        raft.Id.Value <= cluster.Settings.Voters && raft.ConfigurationIndex <= raft.CommitIndex
+        && raft.Configuration.Find(raft.Id)?.Role == MemberRole.Learner
+        && cluster.Servers.All(
+            each => !each.Raft.Configuration.IsVoter(raft.Id) || each.Raft.LastIndex < raft.ConfigurationIndex);
 
     /// <summary>
     /// One founding voter of at least three may lose its disk. The checks never let it vote again. As a learner it

@@ -69,6 +69,7 @@ internal sealed class ReachedRules
         Reach(StalledLeaderLeft, notice.Kind == NoticeKind.LeaderStalled);
         Reach(StalledLeaderLeftUnderPromise, notice.Kind == NoticeKind.LeaderStalled && raft.KeepsPromise(raft.Now));
         Reach(HangingDiskHandsOver, notice.Kind == NoticeKind.DiskHangs);
+        Reach(RefusedLeaderYields, notice.Kind == NoticeKind.EntryRefused);
         Reach(PauseRestartsTimeouts, notice.Kind == NoticeKind.LoopLate);
     }
 

@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using static RaftKv.Sim.Search.DeviationKind;
 
 namespace RaftKv.Sim.Search;
@@ -48,6 +49,29 @@ internal static class UnusualStarts
 
         // A learner loses its disk.
         WithLearner(voters: 3, new(Calm, LoseDisk, 4)),
+
+        // n3 misses that n4 is promoted and n2 is demoted. Then n2 loses its disk.
+        Of(
+            voters: 3, new(Calm, Cut, 1, 3, For: Long), new(Calm, Cut, 3, 1, For: Long), Ask(Promote, 4),
+            new(Calm + 10, Demote, 1, 2), new(Calm + 20, AnnounceCommit, 1), new(Calm + 25, LoseDisk, 2)) with
+        {
+            HasLearner = true,
+            HasSmallLimits = true,
+        },
+
+        // n3 misses that n4 replaces n2, and has no pre-votes. Then n1 dies, and n4 has a low priority.
+        Of(
+            voters: 3, new(At: 1, TimeOut, 1), new(Calm, Isolate, 3, For: 20), Ask(Replace, 2),
+            new(Calm + 15, Die, 1)) with
+        {
+            HasLearner = true,
+            PreVoters = 0,
+            LowPriorities = 1 << 4,
+            LowPriority = RaftOptions.HighestPriority - 1,
+        },
+
+        // A voter answers, but stores nothing, when the other follower is to be removed.
+        Of(voters: 3, new(Calm, SlowDisk, 3, For: 250), new(Calm, Write, 1, Count: 1), new(Calm + 200, Remove, 1, 2)),
 
         // Only n1 has the promotion of n4. Then n2 wins, reaches only n4, and dies. So n4 blocks n1, and must stand.
         Of(

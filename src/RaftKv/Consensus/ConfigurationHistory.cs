@@ -31,14 +31,14 @@ internal sealed class ConfigurationHistory
             "configuration is a function of snapshot and log", $"asked for {index}, known from {_known[0].Index}");
     }
 
-    /// <summary>Whether a server is a voter in the committed configuration or in a later one.</summary>
-    public bool IsVoter(NodeId id, LogIndex commit)
+    /// <summary>Whether a server is a voter in the configuration at a position, or in a later one.</summary>
+    public bool IsVoter(NodeId id, LogIndex from)
     {
         for (var i = _known.Count - 1; i >= 0; i--)
         {
             if (_known[i].Configuration.IsVoter(id))
                 return true;
-            if (_known[i].Index <= commit)
+            if (_known[i].Index <= from)
                 return false;
         }
 

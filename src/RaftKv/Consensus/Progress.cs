@@ -249,7 +249,7 @@ public sealed class Progress
         Probe(LogIndex.Max(Match, previous).Next, firstNumber);
     }
 
-    private void Probe(LogIndex next, long firstNumber)
+    internal void Probe(LogIndex next, long firstNumber)
     {
         ProbeNumber = 0;
         Enter(ReplicationState.Probe, next, firstNumber);

@@ -93,6 +93,9 @@ public sealed partial class Raft
         {
             if (follower.IsBlank && !MayFill(follower))
             {
+                // The snapshot may be from before the follower lost its vote.
+                if (follower.State == ReplicationState.Snapshot)
+                    follower.Probe(Log.LastIndex.Next, _lastNumber + 1);
                 // An empty log rejects this heartbeat. Its answer tells when the follower has its directory back.
                 if (_heartbeatDue)
                     SendAppend(follower.Id, ++_lastNumber, Log.LastIndex, Log.LastTerm, default);
@@ -118,17 +121,6 @@ public sealed partial class Raft
         }
 
         _heartbeatDue = false;
-    }
-
-    /// <summary>Whether a follower without data may get the log.</summary>
-    private bool MayFill(Progress blank)
-    {
-        // A voter has lost its log and its votes. With new entries, it could vote again in a term in which it has
-        // already voted. Its removal changes nothing until it is committed: others may still count its vote.
-        if (blank.IsRemoved || _configurations.IsVoter(blank.Id, CommitIndex))
-            return false;
-        // A later leader may have promoted a learner before its loss. A round from after the loss rules that out.
-        return _rounds.Confirmed > blank.BlankSinceRound;
     }
 
     private void SendProbe(Progress follower)

@@ -103,7 +103,7 @@ public sealed partial class Raft
     }
 
     private bool NeedsSnapshot(Progress follower) =>
-        LacksDroppedEntries(follower)
+        LacksDroppedEntries(follower) || MustBeginWithSnapshot(follower)
         || (follower.WantsSnapshotAt == follower.Match && follower.Match < Snapshot.Index);
 
     private bool LacksDroppedEntries(Progress follower) => follower.State == ReplicationState.Probe

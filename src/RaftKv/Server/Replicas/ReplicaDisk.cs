@@ -80,11 +80,13 @@ internal sealed class ReplicaDisk<TResult>(
         return IsPaused || replica.Owner.IsScratchFull || !Account.Balance.FitsCommands(commandBytes);
     }
 
-    /// <summary>Begins a snapshot that has found no room before, or that frees space.</summary>
+    /// <summary>Begins a snapshot that has found no room before, that frees space, or that a learner needs.</summary>
     public void TurnEnded()
     {
         if (NeedsRounds)
             Account.RequestRound();
+        if (raft.NeedsSnapshotForRefill(replica.Applied))
+            CutForFollower();
         if (!WantsSnapshot)
             return;
         _lastEarlyCut = replica.Applied;
