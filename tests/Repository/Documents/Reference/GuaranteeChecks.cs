@@ -31,6 +31,7 @@ internal static class GuaranteeChecks
         ("Clients/Clerk/", [Clerks, Permissions]),
         ("Clients/Etcd/EtcdFinalChecks.cs", [EtcdStreams]),
         ("Clients/Etcd/", [EtcdOracle]),
+        ("Clients/SickMinority/", [SickMinority]),
         ("Cluster/ExitCheck.cs", [Recovery]),
         ("Cluster/Internals/CrashPoints.cs", [SeedChecks.Beliefs]),
         ("Cluster/Machine.cs", [Recovery]),
@@ -40,6 +41,7 @@ internal static class GuaranteeChecks
         ("Faults/RecoveryUnderLoad.cs", [UnderLoad]),
         ("Faults/RollingRestartCheck.cs", [RollingRestart]),
         ("Seeds/FixedDiskSimulation.cs", [Disks]),
+        ("Seeds/SickMinorityPhase.cs", [SickMinority]),
         ("Seeds/Simulation.cs", [Recovery]),
 
         // A fault of some seeds and the search of the core repeat what other files check.
