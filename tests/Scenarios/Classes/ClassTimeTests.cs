@@ -120,6 +120,7 @@ public sealed class ClassTimeTests
             var timeout = sick.Replica.Raft.Options.ElectionTimeout;
             await lab.Rig.UntilAsync(() => waiter.IsCompletedSuccessfully, timeout * 5);
         },
+        lab => lab.Serving = new() { RunOnWorker = RunInNextStepAsync },
         hasOwnHosts: true);
 
     [Fact]
@@ -165,6 +166,12 @@ public sealed class ClassTimeTests
         string? Draw(ulong seed, bool isReplay) => code.Create()
             .Run(new(KvOperation.Call, nameof(Alarms.Draw)), new CallInput(0, DayMs, seed, isReplay))
                 .Result.GetString();
+    }
+
+    private static async Task RunInNextStepAsync(Action job)
+    {
+        await Task.Yield();
+        job();
     }
 
     [ClassVersion(1)]
