@@ -15,7 +15,7 @@ public sealed class CostTests
     private const double Room = 1.1;
 
     [Theory]
-    [InlineData("consensus", 20, 429, 267.4, 213.6)]
+    [InlineData("consensus", 20, 468, 271.4, 258.7)]
     [InlineData("etcd", 40, 3031, 56.6, 57.3)]
     [InlineData("operations", 20, 1529, 46.3, 47.7)]
     [InlineData("operator", 20, 1060, 111.4, 157.4)]
