@@ -12,12 +12,14 @@ internal sealed class ElectionService(Store store, WaitingQueue queue, CallAcces
     public IEnumerable<Method> Methods => Method.AtLeader(
         Method.Unary("/v3electionpb.Election/Campaign", "election/campaign", CampaignRequest.Parser,
             (caller, request) => WaitingQueue.Permit(caller, request.Name, request.Lease), CampaignAsync)
-            with { Waits = true },
+            with
+        { Waits = true },
         Method.SelfChecking(
             "/v3electionpb.Election/Proclaim", "election/proclaim", ProclaimRequest.Parser, ProclaimAsync),
         Method.SelfChecking("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser, LeaderAsync),
         Method.Stream("/v3electionpb.Election/Observe", "election/observe", LeaderRequest.Parser, ObserveAsync)
-            with { Needs = MemberNeed.Current },
+            with
+        { Needs = MemberNeed.Current },
         Method.SelfChecking("/v3electionpb.Election/Resign", "election/resign", ResignRequest.Parser, ResignAsync));
 
     private static KvRequest Put(LeaderKey leader, ByteString value) =>

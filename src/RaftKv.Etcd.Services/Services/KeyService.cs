@@ -37,7 +37,8 @@ internal sealed class KeyService(Store store, CallAccess access, MemberRules rul
         string name, string jsonPath, MessageParser<TRequest> parser, Func<TRequest, Call, Task> answer)
         where TRequest : class, IMessage<TRequest> =>
         Method.Chunked($"/etcdserverpb.KV/{name}", jsonPath, parser, answer)
-            with { ReservesFirst = false, Needs = MemberNeed.FirstRead };
+            with
+        { ReservesFirst = false, Needs = MemberNeed.FirstRead };
 
     /// <summary>A transaction without any key needs no login.</summary>
     private static bool HasKeys(TxnRequest request) => request.Compare.Count > 0 || request.Success

@@ -27,7 +27,8 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
             KeepAliveAsync),
         Method.Unary(
             "/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive kv/lease/timetolive",
-            LeaseTimeToLiveRequest.Parser, Method.ForEveryUser, TimeToLiveAsync) with { ReservesFirst = false },
+            LeaseTimeToLiveRequest.Parser, Method.ForEveryUser, TimeToLiveAsync) with
+        { ReservesFirst = false },
         Method.Unary(
             "/etcdserverpb.Lease/LeaseLeases", "lease/leases kv/lease/leases", LeaseLeasesRequest.Parser,
             Method.ForEveryUser, ListAsync));

@@ -12,7 +12,8 @@ internal sealed class LockService(Store store, WaitingQueue queue)
     public IEnumerable<Method> Methods => Method.AtLeader(
         Method.Unary("/v3lockpb.Lock/Lock", "lock/lock", LockRequest.Parser,
             (access, request) => WaitingQueue.Permit(access, request.Name, request.Lease), LockAsync)
-            with { Waits = true },
+            with
+        { Waits = true },
         Method.SelfChecking("/v3lockpb.Lock/Unlock", "lock/unlock", UnlockRequest.Parser, UnlockAsync));
 
     private async ValueTask<LockResponse> LockAsync(LockRequest request, Call call)
