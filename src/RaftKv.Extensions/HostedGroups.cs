@@ -19,6 +19,7 @@ public sealed class HostedGroups<TResult>
     private readonly TaskCompletionSource _startEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private volatile ExpectedServer? _expected;
     private volatile RunningNode? _node;
+    private volatile bool _startsAlone;
 
     internal HostedGroups(int count) =>
         _leaderships = [.. Enumerable.Range(0, count).Select(_ => new GroupLeadership())];
@@ -128,10 +129,12 @@ public sealed class HostedGroups<TResult>
     {
         var number = NumberOf(group);
         cancellationToken.ThrowIfCancellationRequested();
-        if (_node is not { IsStopped: false } node)
-            return new(ProposalStatus.NotLeader, default, NodeId.None, NotRunning);
         // The log keeps the bytes, and the caller may reuse its buffer.
         var copy = command.ToArray();
+        if (_startsAlone)
+            await WaitForStartAsync(timeout: null, cancellationToken).ConfigureAwait(false);
+        if (_node is not { IsStopped: false } node)
+            return new(ProposalStatus.NotLeader, default, NodeId.None, NotRunning);
         try
         {
             return await node.Machine.RunAsync(_ => node.Replicas[number].ProposeAsync(copy))
@@ -197,6 +200,9 @@ public sealed class HostedGroups<TResult>
     /// <param name="defaultTimeout">The timeout of a call that names none.</param>
     /// <param name="startNow">Asks the host to start the server before its turn.</param>
     internal void Expect(TimeSpan defaultTimeout, Action startNow) => _expected = new(defaultTimeout, startNow);
+
+    /// <summary>Notes that the only member begins to start. With <c>Start=Auto</c>, the host does not wait.</summary>
+    internal void StartsAlone() => _startsAlone = true;
 
     /// <summary>Begins to use a node that has started. Call it on the node's loop.</summary>
     internal void Attach(LocalMachine machine, IReadOnlyList<Replica<TResult>> replicas)

@@ -39,6 +39,8 @@ internal sealed class MachineRole<TResult>(
 
     public override async Task<IMemberNode> StartAsync(HostedNode host, StoreNodeOptions node, NodePlatform platform)
     {
+        if (Options.Members.Count == 1)
+            groups.StartsAlone();
         _node = await host.StartAsync(() => MachineNode<TResult>.StartAsync(node, machines, platform, _released.Token));
         Measure(_node.Node, [.. _node.Replicas]);
         groups.Attach(host.Machine, _node.Replicas);

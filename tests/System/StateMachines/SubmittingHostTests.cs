@@ -36,6 +36,16 @@ public sealed class SubmittingHostTests : IDisposable
         Assert.Equal(3, (await second.SubmitAsync(_first, new byte[] { 2 })).Result);
     }
 
+    [Theory]
+    [InlineData("Start=Auto")]
+    [InlineData("Start=Init")]
+    public async Task A_lone_server_takes_a_proposal_right_after_its_first_start(string start)
+    {
+        var alone = GroupsOf(await StartAsync(1, members: 1, start));
+
+        Assert.Equal(5, (await alone.ProposeAsync(_first, new byte[] { 5 })).Result);
+    }
+
     [Fact]
     public async Task An_earlier_service_can_submit_during_its_own_start()
     {

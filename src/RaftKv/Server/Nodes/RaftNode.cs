@@ -250,7 +250,7 @@ public sealed class RaftNode : IDisposable
         if (founds && !hasRun)
             await _founding.RequireOneClusterAsync(storage, group, options);
         if (!hasRun)
-            await Lives.KeepFingerprintAsync(storage);
+            await Lives.KeepFingerprintAsync(storage, Find(GroupId.First));
         options = _budget.Fit(options, hasOwner: createOwner is not null);
         var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
@@ -313,7 +313,10 @@ public sealed class RaftNode : IDisposable
         var stored = Find(group) is { } replica ? _options.StoredAs(group, replica.Raft.Id) : group;
         await StopGroupAsync(group);
         var storage = await OpenStorageAsync(FirstStart.Refused);
-        await (group == GroupId.First ? Lives.OutliveFirstGroupAsync() : Lives.KeepFingerprintAsync(storage));
+        if (group == GroupId.First)
+            await Lives.OutliveFirstGroupAsync();
+        else
+            await Lives.KeepFingerprintAsync(storage, Find(GroupId.First));
         await storage.DeleteGroupAsync(stored);
         if (_groups.Count == 0 && storage.Unopened.Count == 0)
             await Lives.ForgetAsync();

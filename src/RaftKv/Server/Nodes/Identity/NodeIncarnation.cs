@@ -76,12 +76,12 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
     /// Stores the fingerprint before a group is added or deleted, unless the first group has it. Groups with other
     /// founders have other fingerprints, so the next start must not depend on which group it finds.
     /// </summary>
-    public async Task KeepFingerprintAsync(NodeStorage storage)
+    public async Task KeepFingerprintAsync(NodeStorage storage, IReplica? first)
     {
         var founding = identity.Stored;
         if (!IsKept || options.NodesReturn || founding == 0)
             return;
-        if (_firstReplica?.Raft.Configuration.Founding is { } ofFirstGroup)
+        if (first?.Raft.Configuration.Founding is { } ofFirstGroup)
         {
             // The first group is younger than the node. Once it has agreed on an id, it needs no origin any more.
             if (ofFirstGroup != 0 && ofFirstGroup != founding && Id != 0 && !_stored.HasOutlivedFirstGroup)
@@ -97,8 +97,8 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
         async Task KeepAsync(IncarnationFile content)
         {
             _stored = content;
-            if (OfFirstGroup is { } first)
-                await first.SavedAsync();
+            if (OfFirstGroup is { } running)
+                await running.SavedAsync();
             await content.WriteAsync(platform.Disk);
         }
     }
