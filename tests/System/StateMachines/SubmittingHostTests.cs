@@ -3,7 +3,6 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
-using RaftKv.Server;
 using Xunit;
 
 namespace RaftKv.SystemTests.StateMachines;
