@@ -168,7 +168,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
         if (fromBackup)
         {
             Directory.Delete(_directory.File("data"), recursive: true);
-            await RunAsync(["snapshot", "restore", _directory.File("ledger.backup"), .. NodeFlags()]);
+            await RunAsync(
+                ["snapshot", "restore", _directory.File("ledger.backup"), "--state-machine", .. NodeFlags()]);
         }
 
         using var node = new ProgramProcess(
