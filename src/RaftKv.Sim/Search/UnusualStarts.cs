@@ -103,7 +103,9 @@ internal static class UnusualStarts
 
     /// <summary>A leader removes its only follower during a transfer, which a busy link prolongs.</summary>
     private static CoreSettings LeftAloneInTransfer =>
-        Of(voters: 2, Ask(Remove, 2), Ask(Transfer, 2), new(Calm + 3, Die, 2), new(Calm + 50, BusyLink, 1, 2));
+        Of(
+            voters: 2, new(At: 1, TimeOut, 1), Ask(Remove, 2), Ask(Transfer, 2), new(Calm + 3, Die, 2),
+            new(Calm + 50, BusyLink, 1, 2));
 
     private static Deviation Ask(DeviationKind change, int member) => new(Calm, change, Server: 1, member);
 

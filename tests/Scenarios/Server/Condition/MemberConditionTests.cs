@@ -3,9 +3,9 @@ using RaftKv.Consensus;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using Xunit;
-using static RaftKv.Scenarios.Server.SickLab;
+using static RaftKv.Scenarios.Server.Condition.SickLab;
 
-namespace RaftKv.Scenarios.Server;
+namespace RaftKv.Scenarios.Server.Condition;
 
 /// <summary>How a member judges itself, and what its leader and its operator make of that.</summary>
 public sealed class MemberConditionTests

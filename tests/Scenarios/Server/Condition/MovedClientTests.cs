@@ -10,7 +10,7 @@ using Xunit;
 using static RaftKv.Rigs.EtcdCalls;
 using StatusRequest = RaftKv.Etcd.Protocol.StatusRequest;
 
-namespace RaftKv.Scenarios.Server;
+namespace RaftKv.Scenarios.Server.Condition;
 
 /// <summary>What the clients of a member get while it is not current.</summary>
 public sealed class MovedClientTests

@@ -6,7 +6,7 @@ using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 
-namespace RaftKv.Scenarios.Server;
+namespace RaftKv.Scenarios.Server.Condition;
 
 /// <summary>Three members on hosts of their own, with an election timeout of one second, and faults for them.</summary>
 internal sealed class SickLab
