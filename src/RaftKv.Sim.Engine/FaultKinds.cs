@@ -48,7 +48,8 @@ public enum FaultKinds
 
     /// <summary>
     /// Single messages of <see cref="World.SimNode.Send"/> are lost, repeated and delayed. Connections stay streams.
-    /// A <see cref="ScenarioTest"/> has this by default, but it is not part of <see cref="All"/>.
+    /// A <see cref="ScenarioTest"/> has this by default, but it is not part of <see cref="All"/>, nor of a complement
+    /// such as <c>~Disks</c>.
     /// </summary>
     Messages = 2048,
 

@@ -88,7 +88,10 @@ public sealed record FaultSettings
     /// more bugs than a few of all kinds. In one seed of eight, nothing breaks.
     /// </summary>
     /// <param name="choose">The seed's random choices.</param>
-    /// <param name="allowed">The kinds of faults that may occur.</param>
+    /// <param name="allowed">
+    /// The kinds of faults that may occur. A mask with undefined bits, such as <c>~FaultKinds.Disks</c>, does not allow
+    /// <see cref="FaultKinds.Messages"/>.
+    /// </param>
     public static FaultSettings Draw(IDecisions choose, FaultKinds allowed = FaultKinds.All)
     {
         ArgumentNullException.ThrowIfNull(choose);
@@ -101,6 +104,9 @@ public sealed record FaultSettings
             kinds &= FaultKinds.Threads | FaultKinds.Pieces;
         var hasSlowDisks = (kinds & (FaultKinds.Disks | FaultKinds.PowerLosses)) != 0
             && choose.Choose("slow disks", 2) == 1;
+        // A complement has the bits of kinds that its author did not know. Its seeds must keep their faults.
+        var defined = Enum.GetValues<FaultKinds>().Aggregate((all, kind) => all | kind);
+        var allowsMessages = allowed.HasFlag(FaultKinds.Messages) && defined.HasFlag(allowed);
         return new FaultSettings
         {
             FlushLatency = TimeSpan.FromMilliseconds(hasSlowDisks ? 8 : 1),
@@ -117,7 +123,7 @@ public sealed record FaultSettings
             ClockFaults = kinds.HasFlag(FaultKinds.Clocks),
             SwitchesThreads = kinds.HasFlag(FaultKinds.Threads),
             // These draws come last, so that a seed has the same other faults with and without them.
-            Messages = !allowed.HasFlag(FaultKinds.Messages) ? null
+            Messages = !allowsMessages ? null
                 : !isCalm && choose.Choose("kind", 2) == 1 ? MessageConditions.Draw(choose)
                 : new MessageConditions(),
         };

@@ -6,6 +6,8 @@ internal sealed class Datagram(
 {
     private const long AtHost = 0;
     private const long AtProcess = 1;
+    private const string Twice = "arrives twice, and the copy takes";
+    private const string Late = "is late, and takes";
 
     private readonly long _sentTicks = scheduler.NowTicks;
 
@@ -54,13 +56,9 @@ internal sealed class Datagram(
 
     private void Send(MessageFate fate)
     {
-        if (scheduler.Trace.IsRecording)
-        {
-            Tell(fate.Repeat, "arrives twice");
-            Tell(fate.Loss, "is lost");
-            Tell(fate.Late, $"is late, and takes {Seconds.Duration(fate.Delay)}");
-        }
-
+        Tell(fate.Repeat, Twice, fate.DelayOfCopy);
+        Tell(fate.Loss, "is lost");
+        Tell(fate.Late, Late, fate.Delay);
         if (fate.Repeat is not null)
             ArriveAfter(fate.DelayOfCopy);
         if (fate.Loss is null)
@@ -75,9 +73,9 @@ internal sealed class Datagram(
         var latency = link.DrawLatency();
         var lateness = link.DrawLateness(link.Choose);
         var conditions = link.Conditions;
-        var isRepeated = HasTrouble("duplicate", conditions.Duplicate, "arrives twice");
+        var isRepeated = HasTrouble("duplicate", conditions.Duplicate, Twice, latency + lateness);
         var isLost = HasTrouble("drop", conditions.Drop, "is lost");
-        var isLate = HasTrouble("reorder", conditions.Reorder, "is late");
+        var isLate = HasTrouble("reorder", conditions.Reorder, Late, latency + lateness);
         if (isRepeated)
             ArriveAfter(latency + lateness);
         if (isLost)
@@ -86,16 +84,19 @@ internal sealed class Datagram(
             ArriveAfter(isLate ? latency + lateness : latency);
     }
 
-    private bool HasTrouble(string trouble, Ratio probability, string effect)
+    private bool HasTrouble(string trouble, Ratio probability, string effect, TimeSpan? delay = null)
     {
-        var text = scheduler.Trace.IsRecording ? $"{effect} ({message})" : effect;
-        return IsAdversarial && link.HasTrouble(trouble, probability, sender.Name, receiver.Name, text);
+        var fault = IsAdversarial ? link.DrawTrouble(trouble, probability) : null;
+        Tell(fault, effect, delay);
+        return fault is not null;
     }
 
-    private void Tell(Incident? fault, string effect)
+    private void Tell(Incident? fault, string effect, TimeSpan? delay = null)
     {
-        if (fault is { } incident)
-            link.Tell(incident, sender.Name, receiver.Name, $"{effect} ({message})");
+        if (fault is not { } incident || !scheduler.Trace.IsRecording)
+            return;
+        var words = delay is { } time ? $"{effect} {Seconds.Duration(time)}" : effect;
+        link.Tell(incident, sender.Name, receiver.Name, $"{words} ({message})");
     }
 
     private void ArriveAfter(TimeSpan delay)

@@ -1,7 +1,7 @@
 namespace RaftKv.Sim.World;
 
 /// <summary>The handlers and the open requests of one process.</summary>
-internal sealed class Mailbox(SimNode node)
+internal sealed class Mailbox(SimNode node, Scheduler scheduler)
 {
     private readonly OrderedDictionary<Type, Func<SimNode, object, Task>> _ofMessages = [];
     private readonly OrderedDictionary<Type, Func<object, Task<object?>?>> _ofRequests = [];
@@ -36,6 +36,11 @@ internal sealed class Mailbox(SimNode node)
         var timer = node.Time.CreateTimer(_ => End(null), null, timeout, Timeout.InfiniteTimeSpan);
         _ofReplies.Add(number, (server, reply) =>
         {
+            if (reply is not TReply && scheduler.Trace.IsRecording)
+                scheduler.Remark(
+                    node.Loop, TraceKind.Node,
+                    $"ignores the reply: its type is {reply.GetType().Name}, and the request waits for "
+                    + typeof(TReply).Name);
             if (reply is not TReply wanted || !replies.TryAdd(server, wanted) || replies.Count < needed)
                 return;
             timer.Dispose();

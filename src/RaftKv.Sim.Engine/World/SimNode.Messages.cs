@@ -115,7 +115,7 @@ public sealed partial class SimNode
     }
 
     private Mailbox OwnMailbox(string method) => _loop is { IsCurrent: true }
-        ? _mailbox ??= new Mailbox(this)
+        ? _mailbox ??= new Mailbox(this, _scheduler)
         : throw new InvalidOperationException(
             $"Call {method} on the loop of {Name}, for example in the program that {nameof(SimWorld.AddNode)} gets. "
             + "Handlers and requests belong to one process, and a crash ends them.");

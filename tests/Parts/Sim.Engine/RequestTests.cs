@@ -59,6 +59,8 @@ public sealed class RequestTests
 
         Assert.Equal(expected, answer?.Text);
         Assert.Equal(expected is null, _world.Now == Ms(300));
+        Assert.Equal(number == 2, _world.TraceLines.Any(line => line.EndsWith(
+            "ignores the reply: its type is String, and the request waits for Answer", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -1,4 +1,5 @@
 using System.Text.RegularExpressions;
+using RaftKv.Linearizability;
 using RaftKv.Sim;
 using Samples;
 using Xunit;
@@ -23,6 +24,33 @@ public sealed class ScenarioRunTests
         var page = TakeReport(failure);
         Assert.Matches(@"RunCommandLine\(\[&quot;replay&quot;, &quot;2&quot;, &quot;--trace&quot;\]\)", page);
         Assert.DoesNotContain("testhost", page, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_headline_and_the_trace_are_those_of_the_reduced_run()
+    {
+        var test = ForgetfulRegister();
+
+        var failure = Assert.Throws<ScenarioException>(() => test.Run(1, 1));
+
+        var schedule = Regex.Match(failure.Message, @"\[""replay"", ""(.*?)""").Groups[1].Value;
+        using var replay = new StringWriter();
+        test.RunCommandLine(["replay", Regex.Unescape(schedule), "--trace"], replay, replay);
+        TakeReport(failure);
+        var headline = failure.Message.Split('\n')[0];
+        Assert.Contains("put x = \"1\"", headline, StringComparison.Ordinal);
+        Assert.Contains(headline["seed 1 failed: ".Length..], $"{replay}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_list_has_a_contradicting_call_that_belongs_to_no_repeated_operation()
+    {
+        var failure = Assert.Throws<ScenarioException>(() => ForgetfulRegister().Run(1, 1));
+
+        TakeReport(failure);
+        Assert.Matches(
+            @"operations:\n.* s  client: write; .*\n.* s  client: calls get x; done: read ""0"" from x\nThe report",
+            failure.Message);
     }
 
     [Fact]
@@ -96,6 +124,21 @@ public sealed class ScenarioRunTests
                 (after.Duration, after.PartitionEvery, after.TimeScale));
         });
     }
+
+    /// <summary>Confirms many writes, and then reads the initial value.</summary>
+    private static ScenarioTest ForgetfulRegister() => Calm(run =>
+    {
+        var (client, history) = (run.World.AddNode("client", async _ => { }), run.History(new KvModel(initial: "0")));
+        var writes = 0;
+        run.Repeat("write", client, Ms(1000), async (_, _) =>
+            history.Call(KvInput.Put("x", $"{++writes}")).Return(KvOutput.Done));
+        run.RunWithFaults(client);
+        run.EventuallySucceeds("a read succeeds", Ms(1000), client, async _ =>
+        {
+            history.Call(KvInput.Get("x")).Return(KvOutput.Read("0"));
+            return true;
+        });
+    });
 
     /// <summary>Reads and deletes the report that a failure names.</summary>
     private static string TakeReport(ScenarioException failure)

@@ -82,6 +82,44 @@ public sealed class SingleMessageTests
             ScheduleFile.Of(scenario.ScheduleOf(1), scenario.Trace(), []).Settings["faults"]!;
     }
 
+    [Theory]
+    [InlineData(~FaultKinds.Disks)]
+    [InlineData(~FaultKinds.None)]
+    [InlineData((FaultKinds)0xFFFF)]
+    public void A_mask_with_undefined_bits_draws_as_if_the_kind_did_not_exist(FaultKinds mask) => Assert.All(
+        Enumerable.Range(1, 20),
+        seed => Assert.Equal(
+            Numbers("", mask & (FaultKinds.All | FaultKinds.Flushes)).ScheduleOf((ulong)seed).Settings.Faults,
+            Numbers("", mask).ScheduleOf((ulong)seed).Settings.Faults));
+
+    [Theory]
+    [InlineData(DeliveryMode.Ordered)]
+    [InlineData(DeliveryMode.Adversarial)]
+    public void The_trace_says_how_long_a_copy_takes(DeliveryMode delivery)
+    {
+        var arrivals = new List<TimeSpan>();
+        var once = Calm(run =>
+        {
+            var nodes = run.World.AddNodes("n", 2, async (node, _) =>
+                node.On<string>((_, _) => arrivals.Add(run.World.Now)));
+            run.StartAll();
+            nodes[0].Post(() => nodes[0].Send(nodes[1], "ball"));
+            run.World.RunFor(TimeSpan.FromMinutes(1));
+        });
+        var faults = new FaultSettings
+        {
+            Delivery = delivery,
+            Duplicate = Ratio.One,
+            Messages = new() { Duplicate = Ratio.One },
+        };
+
+        var trace = new Schedule(once, 1, new ScenarioSettings { Faults = faults }).Run(TextWriter.Null).Trace;
+
+        Assert.Equal(
+            $"a message from n1 to n2 arrives twice, and the copy takes {Seconds.Duration(arrivals[1])} (ball)",
+            Assert.Single(trace, line => line.Text.Contains("twice", StringComparison.Ordinal)).Text);
+    }
+
     [Fact]
     public void Copies_do_not_multiply_without_a_bound_if_each_reply_causes_a_request()
     {
