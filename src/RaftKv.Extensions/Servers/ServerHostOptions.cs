@@ -104,6 +104,9 @@ internal sealed class ServerHostOptions : ServerSettings
             ? null
             : $"'{key}' is no id; ids are numbers from 1 on.";
 
+    /// <summary>A host may listen at port 0, which means any free port.</summary>
+    protected override HostPort ParseListenAddress(string address) => HostPort.Parse(address);
+
     protected override IEnumerable<SettingProblem> Conflicts()
     {
         foreach (var problem in base.Conflicts())

@@ -5,6 +5,7 @@ using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Options;
 using RaftKv.Client;
 using RaftKv.Hosting;
+using RaftKv.Hosting.Nodes;
 
 namespace RaftKv.Extensions;
 
@@ -39,8 +40,17 @@ internal sealed partial class ServerSection(IConfiguration configuration)
     /// <summary>The full name of a setting, for messages.</summary>
     public string NameOf(string setting) => configuration.GetSection(setting).Path;
 
-    public OptionsValidationException Refusal(params IEnumerable<string> problems) =>
-        new(Path ?? Options.DefaultName, typeof(ServerHostOptions), problems);
+    /// <summary>The exception joins the problems with semicolons, so only the last one keeps its full stop.</summary>
+    public OptionsValidationException Refusal(params string[] problems) => new(
+        Path ?? Options.DefaultName, typeof(ServerHostOptions),
+        [.. problems[..^1].Select(problem => problem.TrimEnd('.')), problems[^1]]);
+
+    /// <summary>Names the wrong settings, or else the whole section if it has none at all.</summary>
+    public OptionsValidationException Refusal(IEnumerable<SettingProblem> problems) => configuration.GetChildren().Any()
+        ? Refusal([.. problems.Select(problem => $"{NameOf(problem.Setting)}: {problem.Text}")])
+        : Refusal(
+            $"{(Path is null ? "The configuration" : $"The section '{Path}'")} is missing or empty. A server needs Id, "
+            + "Members and DataDirectory.");
 
     /// <summary>Until 0.11.0, the value at the registration counted. The program's data may still be there.</summary>
     public void WarnIfMoved(string directory, ILogger log)

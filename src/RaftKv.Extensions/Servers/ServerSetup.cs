@@ -22,7 +22,7 @@ internal sealed record ServerSetup(ServerHostOptions Options, KvServerOptions Se
         else if (services.GetService<ILoggerFactory>() is { } logging)
             section.WarnIfMoved(options.DataDirectory, logging.CreateLogger("RaftKv.Node"));
         if (options.ProblemsWith(content, section.Has) is [_, ..] problems)
-            throw section.Refusal(problems.Select(problem => $"{section.NameOf(problem.Setting)}: {problem.Text}"));
+            throw section.Refusal(problems);
         try
         {
             return new ServerSetup(options, options.ToServerOptions(content.Class), temporary);

@@ -180,13 +180,14 @@ internal abstract class ServerSettings
             yield return new(nameof(LeaseReads), "needs CheckQuorum.");
         if (ValueMemoryMegabytes > 0 && MaxStoreMegabytes == 0)
             yield return new(nameof(ValueMemoryMegabytes), "needs MaxStoreMegabytes: how large the store may be.");
-        if (ListenAddress.Length > 0 && ListenIp() is null && AddressProblem(ListenAddress) is { } unusable)
+        if (ListenAddress.Length > 0 && ListenIp() is null
+            && AddressProblem(ListenAddress, ParseListenAddress) is { } unusable)
             yield return new(nameof(ListenAddress), unusable);
         foreach (var (id, address) in Members)
         {
             if (IdProblem(id) is { } wrong)
                 yield return new(nameof(Members), wrong);
-            if (AddressProblem(address) is { } problem)
+            if (AddressProblem(address, HostPort.ParseRemote) is { } problem)
                 yield return new(nameof(Members), $"member {id}: {problem}");
         }
 
@@ -211,6 +212,10 @@ internal abstract class ServerSettings
         int.TryParse(key, out var id) && id is >= 1 and <= MaxId && key == $"{id}"
             ? null
             : $"'{key}' is not an id from 1 to {MaxId}.";
+
+    /// <summary>Reads a <see cref="ListenAddress"/> that has a port.</summary>
+    /// <exception cref="FormatException">The server cannot use it.</exception>
+    protected virtual HostPort ParseListenAddress(string address) => HostPort.ParseRemote(address);
 
     /// <summary>Refuses the settings that can raise an alarm. Call it if the server has no etcd API.</summary>
     /// <param name="api">What the user must add to get that API.</param>
@@ -261,11 +266,11 @@ internal abstract class ServerSettings
             : ListenAddress.Length > 0 ? ListenAddress : address;
     }
 
-    private static string? AddressProblem(string address)
+    private static string? AddressProblem(string address, Func<string, HostPort> parse)
     {
         try
         {
-            HostPort.ParseRemote(address);
+            parse(address);
             return null;
         }
         catch (FormatException exception)

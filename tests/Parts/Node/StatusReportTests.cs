@@ -180,6 +180,16 @@ public sealed class StatusReportTests
             _report.Remarks());
     }
 
+    [Theory]
+    [InlineData(1_000_000, 1 << 20, "976 of 1024 KiB (95 %")]
+    [InlineData(3_000_000, 3 << 20, "2929 of 3072 KiB (95 %")]
+    [InlineData(1000, 1024, "1000 of 1024 bytes (97 %")]
+    public void The_sizes_of_a_small_store_agree_with_its_percentage(long bytes, long quota, string expected)
+    {
+        Answer("a:1", Server(1, Role.Leader) with { StoreBytes = bytes, MaxStoreBytes = quota });
+        Assert.StartsWith($"node 1: the store takes {expected}", _report.Remarks().First(), StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_report_advises_no_larger_quota_when_the_memory_is_full()
     {

@@ -1,3 +1,4 @@
+using System.Net;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -5,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
 using RaftKv.Client;
+using RaftKv.Etcd;
 using RaftKv.Extensions;
 using RaftKv.Rigs;
 using Xunit;
@@ -51,6 +53,56 @@ public sealed class HostSettingsTests : IDisposable
         Assert.Contains("raise MaxStoreMegabytes", refusal.Message, StringComparison.Ordinal);
         await small.StopAsync();
         await ClerkOf(await StartStoreAsync("MaxStoreMegabytes=5", "MaxValueBytes=3000000")).PutAsync("second", value);
+    }
+
+    [Theory]
+    [InlineData(false, "the store is full")]
+    [InlineData(true, "the alarm NOSPACE is raised")]
+    public async Task A_full_store_is_degraded_and_stays_ready(bool hasAlarm, string cause)
+    {
+        // Only a history without a limit raises the alarm, which stays until it is disarmed.
+        var history = $"MaxHistoryMegabytes={(hasAlarm ? 0 : 1)}";
+        var section = _rig.Section(1, members: 1, "Start=Init", "MaxStoreMegabytes=1", history);
+        var api = new EtcdOptions { EndPoint = new IPEndPoint(IPAddress.Loopback, _rig.SparePort) };
+        var host = await _rig.StartAsync(services =>
+            services.AddRaftKvServer(section).AddEtcdApi(api).AddHealthChecks().AddServerReadiness("ready"));
+        await ClerkOf(host).PutAsync("first", new byte[600_000]);
+        await HostRig.UntilHealthyAsync(host);
+
+        await Assert.ThrowsAsync<KvRejectedException>(
+            async () => await ClerkOf(host).PutAsync("second", new byte[600_000]));
+
+        await Eventually.EqualsAsync(HealthStatus.Degraded, () => HostRig.HealthOfAsync(host));
+        var checks = (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync()).Entries;
+        Assert.Contains(cause, checks["Raft"].Description, StringComparison.Ordinal);
+        Assert.Equal(HealthStatus.Healthy, checks["ready"].Status);
+        await ClerkOf(host).DeleteAsync("first");
+        await Eventually.EqualsAsync(
+            hasAlarm ? HealthStatus.Degraded : HealthStatus.Healthy, () => HostRig.HealthOfAsync(host));
+    }
+
+    [Fact]
+    public async Task A_host_may_listen_at_any_free_port() =>
+        await HostRig.UntilHealthyAsync(await StartStoreAsync("Start=Init", "ListenAddress=127.0.0.1:0"));
+
+    [Fact]
+    public async Task A_missing_section_is_named()
+    {
+        var section = new ConfigurationBuilder().Build().GetSection("RaftKv");
+
+        Assert.Equal(
+            "The section 'RaftKv' is missing or empty. A server needs Id, Members and DataDirectory.",
+            await _rig.RefusalAsync(services => services.AddRaftKvServer(section)));
+    }
+
+    [Fact]
+    public async Task Several_problems_make_one_list()
+    {
+        var section = _rig.Section(1, members: 1, "LeaseReads=yes", "PreVote=no");
+
+        Assert.Equal(
+            "Raft:LeaseReads must be true or false, but is 'yes'; Raft:PreVote must be true or false, but is 'no'.",
+            await _rig.RefusalAsync(services => services.AddRaftKvServer(section)));
     }
 
     [Fact]

@@ -55,7 +55,13 @@ internal static class StatusRemarks
             ? ("its shards take", "; delete keys, add a node, or raise MaxStoreMegabytes")
             : ("the store takes", "; delete keys, or raise MaxStoreMegabytes (--quota-backend-bytes) on every node");
         var advice = percent < 80 || server.IsShortOfMemory ? "" : remedy;
-        var (unit, name) = server.MaxStoreBytes >= 1 << 20 ? (1 << 20, "MiB") : (1 << 10, "KiB");
+        // One unit is at most a percent of the quota, so that the sizes agree with the percentage.
+        var (unit, name) = server.MaxStoreBytes switch
+        {
+            >= 100 << 20 => (1 << 20, "MiB"),
+            >= 100 << 10 => (1 << 10, "KiB"),
+            _ => (1, "bytes"),
+        };
         return $"{subject} {server.StoreBytes / unit} of {server.MaxStoreBytes / unit} {name} "
             + $"({percent} % of the quota){advice}";
     }

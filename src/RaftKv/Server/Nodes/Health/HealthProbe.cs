@@ -22,6 +22,11 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
     /// <summary>Says on the loop why only a restart helps the node; <see langword="null"/> while it runs.</summary>
     public Func<string?> WhyStopped { get; init; } = static () => null;
 
+    /// <summary>Why the store of a ready node refuses writes; <see langword="null"/> if it has room.</summary>
+    public string? LackOfSpace => Alarms.Any(alarm => alarm.Kind == KvAlarmKind.NoSpace)
+        ? $"{new KvRefusal(KvReason.NoSpace)}"
+        : FullStore.FirstOrDefault().Problem;
+
     /// <summary>Checks whether the node is alive: its loop responds, and its replica has not stopped.</summary>
     public Task<HealthReport> LiveAsync() => AskAsync(
         () => Task.FromResult(new HealthReport(WhyStopped() is { } fault ? [new("replica", fault)] : [])),
