@@ -84,6 +84,8 @@ internal sealed class Renewals(Store store, CancellationToken ended)
         deferral.Timer.Dispose();
         deferral.OnEnd.Unregister();
         deferral.Leases.ForEach(RenewAgain);
+        // In a later turn, they would miss that flush, and need one of their own.
+        SendWaiting();
     }
 
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.

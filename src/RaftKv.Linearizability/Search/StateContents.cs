@@ -33,7 +33,8 @@ internal sealed class StateContents
 
         void Add(object? owner)
         {
-            if (owner is not null && !ImmutableTypes.Contain(owner.GetType()) && HasStateInside(owner) && seen.Add(owner))
+            if (owner is not null && !ImmutableTypes.Contain(owner.GetType()) && HasStateInside(owner)
+                && seen.Add(owner))
                 _slots.AddRange(SlotsOf(owner).Take(SlotsMax - _slots.Count).Select(slot => (slot, slot.Value)));
         }
     }

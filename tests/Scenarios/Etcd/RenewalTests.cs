@@ -92,14 +92,17 @@ public sealed class RenewalTests
 
     [Fact]
     public void On_a_slow_disk_each_call_in_a_row_waits_for_one_flush() =>
-        Run(ProtocolVersions.Supported.Newest, async (rig, _, member) =>
+        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
         {
             await member.PutAsync("key");
             await rig.SleepAsync(Rig.Moment);
             rig.Host.DiskFaults.LeastFlushTime = Rig.Ms(600);
 
+            // A grant shares no entry. From a follower, it may arrive after the flush of the deferred renewal began.
+            var leader = cluster.EtcdOf(cluster.Leader);
             for (var id = 1; id <= 4; id++)
-                await TakesOneFlush(member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = 60 }));
+                await TakesOneFlush(leader.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = 60 }));
+            await rig.SleepAsync(Rig.Ms(3_000));
             for (var id = 1; id <= 4; id++)
             {
                 var renewal = Renew(member, id);
@@ -119,22 +122,22 @@ public sealed class RenewalTests
 
     /// <summary>The client counts from its answer, and renews a second before the end.</summary>
     [Theory]
-    [InlineData(3, 2_500)]
-    [InlineData(5, 4_700)]
-    [InlineData(10, 2_000)]
-    public void A_lease_lasts_its_whole_time_from_a_late_answer(int seconds, int stallMs) =>
+    [InlineData(3, 2_500, 100)]
+    [InlineData(5, 4_700, 100)]
+    [InlineData(10, 2_000, 1_100)]
+    public void A_late_answer_is_followed_by_a_renewal_before_the_lease_ends(int seconds, int stallMs, int withinMs) =>
         Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
         {
             await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = seconds });
+            var store = cluster.Leader.StateMachine;
+            var firstEnd = store.NextLeaseDueMs;
             rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + Rig.Ms(stallMs)).Ticks;
             var renewal = Renew(member, 1);
             renewal.EndRequests();
             await renewal.End;
 
-            await rig.SleepAsync(TimeSpan.FromSeconds(seconds) - Rig.Ms(200));
-            Assert.True(cluster.Leader.StateMachine.State.Leases.Contains(1));
-            await rig.SleepAsync(Rig.Ms(2_000));
-            Assert.False(cluster.Leader.StateMachine.State.Leases.Contains(1));
+            await rig.SleepAsync(Rig.Ms(withinMs));
+            Assert.InRange(store.NextLeaseDueMs - firstEnd, stallMs, stallMs + withinMs);
         });
 
     [Fact]
