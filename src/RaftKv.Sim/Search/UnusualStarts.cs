@@ -59,13 +59,14 @@ internal static class UnusualStarts
             HasSmallLimits = true,
         },
 
-        // n3 misses that n4 replaces n2, and has no pre-votes. Then n1 dies, and n4 has a low priority.
+        // n3 misses that n4 replaces n2. It has no pre-votes, and n4 has a low priority.
         Of(
             voters: 3, new(At: 1, TimeOut, 1), new(Calm, Isolate, 3, For: 20), Ask(Replace, 2),
-            new(Calm + 15, Die, 1)) with
+            new(Calm + 10, AnnounceCommit, 1)) with
         {
             HasLearner = true,
             PreVoters = 0,
+            QuorumCheckers = 0,
             LowPriorities = 1 << 4,
             LowPriority = RaftOptions.HighestPriority - 1,
         },
