@@ -84,10 +84,9 @@ public sealed partial class Replica<TResult>
 
     internal void ScheduleTurn() => _inbox.ScheduleTurn();
 
-    /// <summary>Why this replica stores no such command; <see langword="null"/> if it does.</summary>
-    internal string? WhyRefused(ReadOnlyMemory<byte> command) => command.Length > MaxCommandBytes
-        ? $"The command has {command.Length} bytes; the limit is {MaxCommandBytes}."
-        : _machine.WhyUnreadable(command);
+    /// <summary>Why this replica stores no such command of another server; <see langword="null"/> if it does.</summary>
+    internal string? WhyForeignRefused(ReadOnlyMemory<byte> command) =>
+        WhyTooLong(command) ?? WhyForeignUnreadable(command);
 
     void IReplica.Receive(NodeId from, CommandMessage message)
     {
@@ -108,6 +107,17 @@ public sealed partial class Replica<TResult>
         }
     }
 
+    /// <summary>Checks a command of this server's own caller, who gets any exception of the check.</summary>
+    private string? WhyRefused(ReadOnlyMemory<byte> command) => WhyTooLong(command) ?? _machine.WhyUnreadable(command);
+
+    private string? WhyTooLong(ReadOnlyMemory<byte> command) => command.Length > MaxCommandBytes
+        ? $"The command has {command.Length} bytes; the limit is {MaxCommandBytes}."
+        : null;
+
+    /// <summary>An exception of a store's own check is a fault, and says nothing about the command.</summary>
+    private string? WhyForeignUnreadable(ReadOnlyMemory<byte> command) =>
+        _dropped is null ? _machine.WhyUnreadable(command) : ForeignCommand.WhyUnreadable(_machine, command);
+
     private bool AwaitsOwnElection => _raft is { Role: not Role.Leader, IsOnlyVoter: true, IsWithdrawn: false };
 
     private async Task<ProposalOutcome<TResult>> ProposeAfterElectionAsync(ReadOnlyMemory<byte> command)
@@ -125,7 +135,7 @@ public sealed partial class Replica<TResult>
         {
             var isTooLong = entry.Data.Length > MaxCommandBytes;
             var problem = isTooLong ? $"has {entry.Data.Length} bytes; the limit is {MaxCommandBytes}"
-                : entry.Kind == EntryKind.Command ? _machine.WhyUnreadable(entry.Data)
+                : entry.Kind == EntryKind.Command ? WhyForeignUnreadable(entry.Data)
                 : null;
             if (problem is null)
                 continue;

@@ -18,7 +18,13 @@ internal sealed class GatedText : IAsyncStateMachine<string>
     /// <summary>The command that this build cannot read.</summary>
     public string? Unreadable { get; init; }
 
+    /// <summary>Whether <see cref="WhyUnreadable"/> throws its reason, as a parser does.</summary>
+    public bool CheckThrows { get; init; }
+
     public bool ChecksOnlyFormat { get; init; }
+
+    /// <summary>How often <see cref="WhyUnreadable"/> was called.</summary>
+    public int Checks { get; private set; }
 
     /// <summary>The text at the end of each batch.</summary>
     public List<string> BatchEnds { get; } = [];
@@ -45,6 +51,13 @@ internal sealed class GatedText : IAsyncStateMachine<string>
         gate!.SetResult();
     }
 
+    /// <summary>Ends the call that waits, and holds the next one.</summary>
+    public void Step()
+    {
+        (var gate, _gate) = (_gate, new TaskCompletionSource());
+        gate!.SetResult();
+    }
+
     public async ValueTask ClearAsync(CancellationToken cancellationToken)
     {
         await PassAsync("clear", cancellationToken);
@@ -64,8 +77,13 @@ internal sealed class GatedText : IAsyncStateMachine<string>
         await BatchEnd;
     }
 
-    public string? WhyUnreadable(ReadOnlyMemory<byte> command) =>
-        Encoding.UTF8.GetString(command.Span) == Unreadable ? Reason : null;
+    public string? WhyUnreadable(ReadOnlyMemory<byte> command)
+    {
+        Checks++;
+        if (Encoding.UTF8.GetString(command.Span) != Unreadable)
+            return null;
+        return CheckThrows ? throw new FormatException(Reason) : Reason;
+    }
 
     public async ValueTask<string> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {

@@ -79,6 +79,54 @@ public sealed class UnreadableCommandTests
         Assert.True(NamesReason(Assert.Single(old.Status.Faults)));
     });
 
+    [Theory]
+    [InlineData(1, ProposalStatus.NotApplied)]
+    [InlineData(2, ProposalStatus.Refused)]
+    public void A_check_that_throws_on_the_command_of_another_build_stops_no_server(int newer, ProposalStatus status) =>
+        Rig.Run(async rig =>
+        {
+            var lab = new BuildLab(rig);
+            await lab.FoundAsync(id => id == newer ? new GatedText() : ThrowingBuild());
+
+            Assert.Equal(status, (await lab[newer].SubmitAsync("new")).Status);
+            Assert.Equal("a", (await lab[3].SubmitAsync("a")).Result);
+        });
+
+    [Fact]
+    public void A_check_that_throws_on_a_stored_command_is_a_fault_and_keeps_no_server_down() => Rig.Run(async rig =>
+    {
+        var lab = new BuildLab(rig, count: 1);
+        await (await lab.StartAsync(1)).SubmitAsync("new");
+        await lab.StopAsync(1);
+
+        var stricter = await lab.StartAsync(1, ThrowingBuild());
+
+        Assert.Equal("newa", (await stricter.SubmitAsync("a")).Result);
+        Assert.True(NamesReason(Assert.Single(stricter.Status.Faults)));
+    });
+
+    [Fact]
+    public void A_slow_machine_is_asked_once_about_each_stored_command() => Rig.Run(async rig =>
+    {
+        const int Count = 100;
+        var lab = new BuildLab(rig, count: 1);
+        await lab.FoundAsync();
+        await Task.WhenAll(Enumerable.Range(0, Count).Select(_ => lab[1].ProposeAsync("x")).ToArray());
+        await lab.StopAsync(1);
+        var slow = (await lab.StartAsync(1)).Machine;
+
+        slow.Hold();
+        for (var step = 0; step < 2 * Count; step++)
+        {
+            await rig.SleepAsync(Rig.Ms(20));
+            slow.Step();
+        }
+
+        Assert.Equal((Count, Count), (slow.Text.Length, slow.Checks));
+    });
+
+    private static GatedText ThrowingBuild() => new() { Unreadable = "new", CheckThrows = true };
+
     private static GatedText OldBuild(bool checksOnlyFormat = false) =>
         new() { Unreadable = "new", ChecksOnlyFormat = checksOnlyFormat };
 

@@ -14,7 +14,7 @@ internal sealed class CommandPlacer<TResult>(Replica<TResult> replica, Raft raft
     {
         if (raft.Configuration.Find(from) is null || !Leads(offer.Term))
             Answer(from, offer, ProposalStatus.NotLeader);
-        else if (replica.WhyRefused(offer.Command) is { } problem)
+        else if (replica.WhyForeignRefused(offer.Command) is { } problem)
             Answer(from, offer, ProposalStatus.Refused, $"the leader refuses it: {CommandMessage.AsOneLine(problem)}");
         else
             Append(from, offer);

@@ -11,6 +11,9 @@ internal sealed class ReplayCheck<TResult>(IStateMachine<TResult> machine, LogIn
 {
     private volatile string? _fault;
 
+    /// <summary>Entries come in order, and again if their batch ends early. Each needs one check only.</summary>
+    private LogIndex _lastReadable;
+
     /// <summary>Says that the state has a command which this build refuses. Any thread may read it.</summary>
     public string? Fault => _fault;
 
@@ -39,8 +42,14 @@ internal sealed class ReplayCheck<TResult>(IStateMachine<TResult> machine, LogIn
     /// <summary>Ends the fault, because the leader's snapshot has replaced the state.</summary>
     public void Restored() => _fault = null;
 
-    private string? WhyUnreadable(in LogEntry entry) =>
-        entry.Index <= lastStored && entry.Kind == EntryKind.Command && _fault is null
-            ? machine.WhyUnreadable(entry.Data)
-            : null;
+    private string? WhyUnreadable(in LogEntry entry)
+    {
+        var isUnchecked = entry.Index > _lastReadable && entry.Index <= lastStored;
+        if (!isUnchecked || entry.Kind != EntryKind.Command || _fault is not null)
+            return null;
+        var problem = ForeignCommand.WhyUnreadable(machine, entry.Data);
+        if (problem is null)
+            _lastReadable = entry.Index;
+        return problem;
+    }
 }
