@@ -64,7 +64,11 @@ public sealed class HostedGroups<TResult>
         {
             return await node.Machine
                 .RunAsync(_ => node.Replicas[number].SubmitOrCancelAsync(copy, left, cancellationToken))
-                .WaitAsync(cancellationToken).ConfigureAwait(false);
+                .WaitAsync(left + _expected!.TimeForAnswer, cancellationToken).ConfigureAwait(false);
+        }
+        catch (TimeoutException)
+        {
+            return new(ProposalStatus.Unknown, default, NodeId.None, "the server's loop is blocked");
         }
         catch (ObjectDisposedException) when (node.IsStopped)
         {
@@ -254,5 +258,11 @@ public sealed class HostedGroups<TResult>
     private sealed record ExpectedServer(TimeSpan DefaultTimeout, Action StartNow)
     {
         public static readonly TimeSpan LongestTimeout = TimeSpan.FromDays(30);
+
+        /// <summary>
+        /// After a timeout, the replica has a second and an election timeout for its exact outcome. Its own timer does
+        /// not fire while a state machine blocks the loop.
+        /// </summary>
+        public TimeSpan TimeForAnswer => DefaultTimeout / 10;
     }
 }

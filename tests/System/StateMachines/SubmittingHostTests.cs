@@ -35,6 +35,21 @@ public sealed class SubmittingHostTests : IDisposable
         Assert.Equal(3, (await second.SubmitAsync(_first, new byte[] { 2 })).Result);
     }
 
+    [Fact]
+    public async Task A_command_ends_after_its_timeout_although_the_state_machine_blocks_the_loop()
+    {
+        using var open = new ManualResetEventSlim();
+        var host = await _rig.StartAsync(services => services.AddStateMachine(
+            _rig.Section(1, members: 1, "Start=Init"), (_, _) => new Sum(largest: 100, open)));
+        await GroupsOf(host).ReadAsync(_first, default);
+
+        var outcome = await GroupsOf(host).SubmitAsync(_first, new byte[] { 1 }, TimeSpan.FromSeconds(2));
+
+        open.Set();
+        Assert.Equal(ProposalStatus.Unknown, outcome.Status);
+        Assert.Equal(1, (await GroupsOf(host).ReadAsync(_first, default)).Answer);
+    }
+
     [Theory]
     [InlineData("Start=Auto")]
     [InlineData("Start=Init")]
@@ -81,13 +96,17 @@ public sealed class SubmittingHostTests : IDisposable
         public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
     }
 
-    private sealed class Sum(int largest) : IStateMachine<long>
+    private sealed class Sum(int largest, ManualResetEventSlim? open = null) : IStateMachine<long>
     {
         private long _sum;
 
         public string? WhyUnreadable(ReadOnlyMemory<byte> command) => command.Span[0] > largest ? "too large" : null;
 
-        public long Apply(LogIndex index, ReadOnlyMemory<byte> command) => _sum += command.Span[0];
+        public long Apply(LogIndex index, ReadOnlyMemory<byte> command)
+        {
+            open?.Wait(TimeSpan.FromSeconds(20));
+            return _sum += command.Span[0];
+        }
 
         public long Query(ReadOnlyMemory<byte> query) => _sum;
 
