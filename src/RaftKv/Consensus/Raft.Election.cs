@@ -234,5 +234,6 @@ public sealed partial class Raft
         _lastContact = _lastMessageAt = _now;
         _electionTimer.EndElections();
         _electionTimer.Restart(_now);
+        StandLastIfRefused();
     }
 }

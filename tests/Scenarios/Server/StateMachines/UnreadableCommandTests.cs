@@ -32,6 +32,23 @@ public sealed class UnreadableCommandTests
         });
 
     [Fact]
+    public void Two_preferred_servers_with_such_a_command_do_not_take_turns_forever() => Rig.Run(async rig =>
+    {
+        var lab = new BuildLab(rig, count: 5)
+        {
+            Configure = options => options.Raft.Id.Value <= 2
+                ? options
+                : options with { Raft = options.Raft with { ElectionPriority = 0 } },
+        };
+        await lab.FoundAsync(id => id <= 2 ? new GatedText() : OldBuild());
+
+        await lab[1].ProposeAsync("new");
+        await rig.SleepAsync(2 * BuildLab.Long);
+
+        Assert.Equal("a", (await lab[5].SubmitAsync("a")).Result);
+    });
+
+    [Fact]
     public void A_submitted_command_ends_as_not_applied_and_its_retry_is_refused() => Rig.Run(async rig =>
     {
         var lab = new BuildLab(rig);
