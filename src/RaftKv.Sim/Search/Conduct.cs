@@ -19,6 +19,9 @@ internal sealed class Conduct
     private long _promisedUntil;
     private long _absentUntil = long.MinValue;
 
+    /// <summary>After a refused entry, the server stands last until its commit index exceeds this one.</summary>
+    private LogIndex? _commitAtRefusal;
+
     /// <summary>Call this when the core has started. It may have heard a leader just before.</summary>
     public Conduct(Raft raft, TimeSpan earlierPromise)
     {
@@ -38,6 +41,8 @@ internal sealed class Conduct
     /// </summary>
     public void Stepped(in Standing before, in Input input, Effects effects, int firstMessage, int firstRead)
     {
+        if (before.Commit > _commitAtRefusal)
+            _commitAtRefusal = null;
         if (input.Kind == InputKind.Read)
             _reads.Add(input.ByLease);
         // Reads end in their order, unless the newest one is refused.
@@ -70,9 +75,14 @@ internal sealed class Conduct
         var stepsDown = before.Role == Role.Leader && _raft.Role == Role.Follower;
         var longestOfOthers = Timeout * (RaftOptions.HighestPriority + 2);
         if (stepsDown && input.Kind == Input.EntryRefusedKind)
+        {
+            _commitAtRefusal = _raft.CommitIndex;
             Require(_raft.ElectionDeadline - _raft.Now > longestOfOthers, "let the others stand first");
+        }
         else if (getsVoteBySnapshot || stepsDown)
+        {
             RequireWholeTimeout();
+        }
     }
 
     /// <summary>Whether the core may ignore a message, because it has just left that leader for a stall.</summary>
@@ -243,7 +253,8 @@ internal sealed class Conduct
         var delay = (RaftOptions.HighestPriority - _raft.Options.ElectionPriority) * Timeout;
         // The priority may have ceased to count while there is no leader.
         var least = _raft.Leader == NodeId.None ? Timeout : Timeout + delay;
-        Require(wait >= least && wait < (2 * Timeout) + delay, "wait a whole election time-out");
+        var isSoonEnough = wait < (2 * Timeout) + delay || _commitAtRefusal is not null;
+        Require(wait >= least && isSoonEnough, "wait a whole election time-out");
     }
 
     private void Require(bool isDone, string duty)
