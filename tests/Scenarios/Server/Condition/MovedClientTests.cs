@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
@@ -188,6 +189,36 @@ public sealed class MovedClientTests
     });
 
     [Theory]
+    [InlineData(8, 100_000)]
+    [InlineData(100, 10_000)]
+    [InlineData(2, 500_000)]
+    public void Members_whose_links_are_equally_full_keep_their_clients(int writers, int bytes) =>
+        SickLab.Run(async lab =>
+        {
+            LabCall[] watches =
+                [await lab.OpenAsync(lab.Sick, Watch("k")), await lab.OpenAsync(lab.Healthy, Watch("k"))];
+            lab.NarrowLinksOf(lab.Cluster.Servers);
+
+            var errors = await ReadBesideWritersAsync(lab, writers, bytes);
+
+            Assert.DoesNotContain(Elsewhere, errors);
+            Assert.DoesNotContain(watches, watch => watch.End.IsCompleted);
+        });
+
+    [Fact]
+    public void A_member_whose_link_alone_is_full_sends_its_clients_away() => SickLab.Run(async lab =>
+    {
+        var watch = await lab.OpenAsync(lab.Sick, Watch("k"));
+        lab.NarrowLinksOf(lab.Sick);
+
+        var errors = ReadBesideWritersAsync(lab, writers: 1, bytes: 100_000);
+        await lab.UntilAsync(() => watch.End.IsCompleted, 6);
+
+        Assert.Equal(Elsewhere, (await watch.End)?.Message);
+        Assert.Equal(Elsewhere, (await errors)[^1]);
+    });
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public void A_watch_stays_while_no_member_can_have_a_leader(bool refusesConnections) => SickLab.Run(async lab =>
@@ -228,6 +259,29 @@ public sealed class MovedClientTests
         Assert.Equal("etcdserver: request timed out", await lab.ErrorOfAsync(leader, Get));
         Assert.False(watch.End.IsCompleted);
     });
+
+    /// <summary>Writes at the leader for twenty seconds, and returns the errors of the reads at a follower.</summary>
+    private static async Task<List<string?>> ReadBesideWritersAsync(SickLab lab, int writers, int bytes)
+    {
+        var end = lab.World.Now + TimeSpan.FromSeconds(20);
+        var put = KeyRequests.Put("long", new string('v', bytes));
+        var writes = Task.WhenAll(Enumerable.Range(0, writers).Select(_ => RepeatAsync(lab.Leader, put)));
+        var errors = await RepeatAsync(lab.Sick, Get);
+        await writes;
+        return errors;
+
+        async Task<List<string?>> RepeatAsync(KvServer member, Google.Protobuf.IMessage request)
+        {
+            var outcomes = new List<string?>();
+            while (lab.World.Now < end)
+            {
+                outcomes.Add(await lab.ErrorOfAsync(member, request));
+                await lab.SleepAsync(0.3);
+            }
+
+            return outcomes;
+        }
+    }
 
     private static WatchRequest Watch(string key) => new() { CreateRequest = new() { Key = Bytes(key) } };
 

@@ -98,6 +98,19 @@ internal sealed class SickLab
     public void HangDisk(KvServer member) =>
         Cluster.HostOf(member).DiskFaults.HangsUntilTicks = (_rig.Now + TimeSpan.FromHours(1)).Ticks;
 
+    /// <summary>Gives each link from and to some members 100 kB a second, which its connections share.</summary>
+    public void NarrowLinksOf(params IEnumerable<KvServer> members)
+    {
+        var links =
+            from one in members
+            from other in Cluster.Servers
+            where one != other
+            from ends in new[] { (From: one, To: other), (From: other, To: one) }
+            select World.Network.Link(Cluster.HostOf(ends.From).Index, Cluster.HostOf(ends.To).Index);
+        foreach (var link in links)
+            link.Wire = new SharedWire(World.Scheduler) { BytesPerSecond = 100_000 };
+    }
+
     /// <summary>Drops all that a member sends to the others.</summary>
     public void Mute(KvServer member) => World.Partition(
         [Cluster.HostOf(member)], Cluster.Servers.Where(each => each != member).Select(Cluster.HostOf), isOneWay: true);

@@ -11,7 +11,7 @@ internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, IOtherMe
     private bool _isAsking;
     private long _askedAt;
 
-    /// <summary>What the leader had applied when it was asked, until the follower has applied that, too.</summary>
+    /// <summary>What the leader had applied when it was asked, until the follower has reached that.</summary>
     private (LogIndex Index, long AskedAt)? _goal;
 
     /// <summary>When the leader last answered, or else when the comparison began.</summary>
@@ -39,20 +39,32 @@ internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, IOtherMe
 
     public void AskIfDue(long at)
     {
-        if (at < NextQuestionAt)
-            return;
-        _isAsking = true;
-        _askedAt = at;
-        replica.Background.Run(_ => AskAsync(at), then: replica.ScheduleTurn);
+        if (at >= NextQuestionAt)
+            Ask(at);
     }
 
     /// <summary>Whether the follower has just reached, in time, what its leader had applied.</summary>
     public bool TakeSuccess(long at)
     {
-        if (_goal is not var (index, askedAt) || replica.Applied < index)
+        if (_goal is not var (index, askedAt) || !HasReached(index))
             return false;
         _goal = null;
         return at - askedAt < Patience && !IsGivenUp && raft.ExpectsChanges;
+    }
+
+    /// <summary>
+    /// Whether the follower has an entry, and has applied it or only waits to hear of its commit. If the leader needed
+    /// this follower's answer, that news waits behind the link's whole backlog, as it would for any other follower.
+    /// </summary>
+    private bool HasReached(LogIndex index) =>
+        replica.Applied >= index || (raft.AgreedIndex >= index && replica.Applied >= raft.CommitIndex);
+
+    // A method of its own, so that only a turn which asks allocates the closure.
+    private void Ask(long at)
+    {
+        _isAsking = true;
+        _askedAt = at;
+        replica.Background.Run(_ => AskAsync(at), then: replica.ScheduleTurn);
     }
 
     private async Task AskAsync(long askedAt)
