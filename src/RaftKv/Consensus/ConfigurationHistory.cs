@@ -46,8 +46,19 @@ internal sealed class ConfigurationHistory
     }
 
     /// <summary>Whether a server was a member and is not in the current configuration.</summary>
-    public bool HasRemoved(NodeId id) =>
-        Current.Find(id) is null && _known.Exists(known => known.Configuration.Find(id) is not null);
+    /// <remarks>Each turn of a replica asks this, so it allocates nothing.</remarks>
+    public bool HasRemoved(NodeId id)
+    {
+        if (Current.Find(id) is not null)
+            return false;
+        foreach (var (_, configuration) in _known)
+        {
+            if (configuration.Find(id) is not null)
+                return true;
+        }
+
+        return false;
+    }
 
     /// <summary>Adds an appended entry.</summary>
     /// <returns>Whether the entry changed the current configuration.</returns>

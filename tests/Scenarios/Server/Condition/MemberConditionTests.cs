@@ -22,6 +22,19 @@ public sealed class MemberConditionTests
     });
 
     [Fact]
+    public void The_condition_of_a_healthy_member_allocates_nothing_in_a_turn() => Run(async lab =>
+    {
+        await lab.SleepAsync(2);
+
+        foreach (var replica in lab.Cluster.Servers.Select(server => server.Replica))
+        {
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            replica.Condition.TurnEnded(replica.Raft.Now);
+            Assert.Equal(0, GC.GetAllocatedBytesForCurrentThread() - before);
+        }
+    });
+
+    [Fact]
     public void A_member_without_clients_notices_that_it_is_behind() => Run(async lab =>
     {
         await lab.FallBehindAsync();
