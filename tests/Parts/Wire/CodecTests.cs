@@ -136,6 +136,8 @@ public class CodecTests
                 MaxSessions = 10,
                 Faults = ["a fault"],
                 Warnings = ["a warning", "another"],
+                Condition = MemberCondition.Stuck,
+                ConditionRemarks = ["it is stuck"],
                 ShardMemoryBytes = 35,
                 NodeMemoryBytes = 36,
                 Groups = (39, 38),
@@ -149,10 +151,12 @@ public class CodecTests
             Assert.Equal(status.Hashes, read.Server.Hashes);
             Assert.Equal(status.Faults, read.Server.Faults);
             Assert.Equal(status.Warnings, read.Server.Warnings);
-            Assert.Equal(
-                status with { Followers = [], Refused = [], Hashes = [], Faults = [], Warnings = [] },
-                read.Server with { Followers = [], Refused = [], Hashes = [], Faults = [], Warnings = [] });
+            Assert.Equal(status.ConditionRemarks, read.Server.ConditionRemarks);
+            Assert.Equal(WithoutLists(status), WithoutLists(read.Server));
         }
+
+        static ServerStatus WithoutLists(ServerStatus all) =>
+            all with { Followers = [], Refused = [], Hashes = [], Faults = [], Warnings = [], ConditionRemarks = [] };
     }
 
     [Theory]

@@ -90,19 +90,20 @@ public sealed class RenewalTests
             Assert.Equal(2, entries);
         });
 
+    /// <summary>The members of a lab share one disk, and would wait for each other's flushes.</summary>
     [Fact]
     public void On_a_slow_disk_each_call_in_a_row_waits_for_one_flush() =>
-        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        Rig.Run(async rig =>
         {
+            var cluster = new LabCluster(rig, 1) { Etcd = EtcdLimits.Default };
+            await cluster.StartAsync();
+            var member = cluster.EtcdOf(cluster.Leader);
             await member.PutAsync("key");
             await rig.SleepAsync(Rig.Moment);
             rig.Host.DiskFaults.LeastFlushTime = Rig.Ms(600);
 
-            // A grant shares no entry. From a follower, it may arrive after the flush of the deferred renewal began.
-            var leader = cluster.EtcdOf(cluster.Leader);
             for (var id = 1; id <= 4; id++)
-                await TakesOneFlush(leader.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = 60 }));
-            await rig.SleepAsync(Rig.Ms(3_000));
+                await TakesOneFlush(member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = 60 }));
             for (var id = 1; id <= 4; id++)
             {
                 var renewal = Renew(member, id);

@@ -33,6 +33,8 @@ public sealed class UnevenShardTests
             store[5].Stop();
         if (follower == Follower.IsDownAfterPowerCut)
             CutPower(lab, store, 1, 2, 3, 4);
+        // If node 5 has led one shard, the other one must not fill its nodes alone during that election.
+        lab.Sleep(3_000);
 
         var refusals = store.Fill([1, 2]);
 
