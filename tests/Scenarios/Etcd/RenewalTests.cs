@@ -118,6 +118,8 @@ public sealed class RenewalTests
                 var began = rig.Now;
                 await call;
                 Assert.InRange(rig.Now - began, Rig.Ms(600), Rig.Ms(900));
+                // The answer and the next call cross a network.
+                await rig.SleepAsync(Rig.Ms(5));
             }
         });
 

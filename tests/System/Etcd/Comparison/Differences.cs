@@ -78,6 +78,9 @@ internal static class Differences
             "responses of about 1 MiB, each with whole revisions"),
         new("a watch whose permission ends", "goes on",
             "[is cancelled](access.md#when-a-permission-ends)"),
+        new("a member that runs, but has fallen behind", "keeps its watches and reads waiting",
+            "ends them with `Unavailable`, so that their clients [move to another "
+            + "member](health.md#a-members-condition)"),
         new("progress of idle watches", "every 10 minutes",
             "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
         new("renewing a lease", "in the leader's memory",
