@@ -45,6 +45,6 @@ public sealed partial record Explanation
     /// <summary>The time before which the history is proved to be linearizable; null if that is not known.</summary>
     internal long? ImpossibleAt { get; init; }
 
-    /// <summary>What the model allows instead, if the sentence does not say so.</summary>
+    /// <summary>Names the answers that the model allows instead, unless the sentence names them.</summary>
     internal string? Addendum { get; init; }
 }

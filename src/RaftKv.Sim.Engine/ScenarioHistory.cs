@@ -87,7 +87,7 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
     }
 }
 
-/// <summary>What a run needs of its histories, whatever their types are.</summary>
+/// <summary>A run uses its histories through this, whatever their types are.</summary>
 internal interface IScenarioHistory
 {
     int Calls { get; }

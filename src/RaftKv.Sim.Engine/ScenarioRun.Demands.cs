@@ -6,7 +6,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim;
 
-// What a scenario can demand of its system: a linearizable history, progress, and that some seed reaches a condition.
+// A scenario can demand a linearizable history, progress, and that some seed reaches a condition.
 public sealed partial class ScenarioRun
 {
     /// <summary>Keeps attempts that fail at once from spinning while simulated time stands still.</summary>

@@ -1,6 +1,6 @@
 namespace RaftKv.Etcd.Calls;
 
-/// <summary>What a method needs of a member. A member that lacks it sends the client to another one.</summary>
+/// <summary>A method needs its member in some condition, or else that member sends the client away.</summary>
 internal enum MemberNeed
 {
     /// <summary>Nothing. An operator has chosen this member, and no other one would do.</summary>

@@ -46,7 +46,7 @@ internal sealed class MemberRules(Store store, UserRules users)
             throw EtcdException.NoLeader();
     }
 
-    /// <summary>What a call needs now. A member without its files is never current, so its clients move.</summary>
+    /// <summary>Finds a call's need. A member without its files is never current, so its clients move.</summary>
     public MemberNeed NeedOf(Method method) =>
         method.Needs != MemberNeed.None && LacksFiles(method) ? MemberNeed.Current : method.Needs;
 

@@ -32,7 +32,7 @@ internal sealed record Method(
     /// <summary>Whether a member answers before it has found a leader, unless the caller needs a login.</summary>
     public bool ServesAlone { get; init; }
 
-    /// <summary>What a call needs of the member.</summary>
+    /// <summary>The condition that the member needs for this call.</summary>
     public MemberNeed Needs { get; init; }
 
     /// <summary>The first <see cref="Call.Action"/>. The service adds details when it has read the request.</summary>

@@ -2,7 +2,7 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Extensions;
 
-/// <summary>What a server replicates. That decides which settings it accepts.</summary>
+/// <summary>The content of a server decides which settings it accepts.</summary>
 /// <param name="HasStore">Whether it has keys. A class has them, and a state machine does not.</param>
 /// <param name="Class">The class; <see langword="null"/> for the store or a state machine.</param>
 /// <param name="HasEtcdApi">Whether it serves etcd's API.</param>

@@ -28,7 +28,7 @@ internal abstract class ServerRole(ServerSetup setup, IServiceProvider services)
     /// <summary>Completes when the program waits for a cluster that may lack this server.</summary>
     public Task Needed => _needed.Task;
 
-    /// <summary>What the program still lacks to serve, although the node may be healthy.</summary>
+    /// <summary>Says why the program cannot serve yet, although the node may be healthy.</summary>
     public virtual string? Missing => null;
 
     /// <summary>Why the state may be wrong, although the server goes on. Any thread may ask.</summary>

@@ -2,7 +2,7 @@ using RaftKv.Linearizability.Search;
 
 namespace RaftKv.Linearizability.Explanations;
 
-/// <summary>What the model could have done in place of an impossible answer. There may be more.</summary>
+/// <summary>Some answers and states that the model allows in place of an impossible answer.</summary>
 /// <param name="Answers">The operation with answers that make the history linearizable up to there, in words.</param>
 /// <param name="States">States in which the operation can have taken effect, in words.</param>
 internal sealed record Alternatives(IReadOnlyList<string> Answers, IReadOnlyList<string> States)

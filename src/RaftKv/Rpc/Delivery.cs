@@ -1,6 +1,6 @@
 namespace RaftKv.Rpc;
 
-/// <summary>What a link has done with a message that must not arrive twice.</summary>
+/// <summary>Says whether a link has sent a message that must not arrive twice.</summary>
 internal enum Delivery
 {
     /// <summary>It is on its way, and may arrive.</summary>

@@ -13,7 +13,7 @@ using StatusRequest = RaftKv.Etcd.Protocol.StatusRequest;
 
 namespace RaftKv.Scenarios.Server.Condition;
 
-/// <summary>What the clients of a member get while it is not current.</summary>
+/// <summary>Tests the answers that clients get from a member that is not current.</summary>
 public sealed class MovedClientTests
 {
     /// <summary>etcd's Go client repeats a write only after exactly this text.</summary>

@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 
 namespace RaftKv.Server;
 
-/// <summary>What a replica can learn of the other members, beside the messages of Raft.</summary>
+/// <summary>Lets a replica ask about the other members, beside the messages of Raft.</summary>
 internal interface IOtherMembers
 {
     /// <summary>Asks a server for its status. The configuration may lack it, if it leads a new member.</summary>

@@ -11,7 +11,7 @@ internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, IOtherMe
     private bool _isAsking;
     private long _askedAt;
 
-    /// <summary>What the leader had applied when it was asked, until the follower has reached that.</summary>
+    /// <summary>The leader's applied index at a question. It is kept until the follower reaches it.</summary>
     private (LogIndex Index, long AskedAt)? _goal;
 
     /// <summary>When the leader last answered, or else when the comparison began.</summary>
