@@ -1,6 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
-using RaftKv.Maintenance;
+using RaftKv.Startup;
 
 namespace RaftKv.Etcd;
 

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Security;
-using RaftKv.Maintenance;
+using RaftKv.Startup;
 
 namespace RaftKv.Etcd;
 

@@ -5,9 +5,9 @@ using Microsoft.Extensions.Options;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Startup;
 
 namespace RaftKv.Extensions;
 

@@ -1,5 +1,5 @@
-using RaftKv.Maintenance;
 using RaftKv.Server;
+using RaftKv.Startup;
 using Xunit;
 
 namespace RaftKv.Rigs;

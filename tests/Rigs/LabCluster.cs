@@ -2,12 +2,12 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

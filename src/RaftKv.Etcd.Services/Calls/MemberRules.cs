@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd.Services;
 using RaftKv.Etcd.Users;
-using RaftKv.Maintenance;
 using RaftKv.Server;
+using RaftKv.Startup;
 
 namespace RaftKv.Etcd.Calls;
 

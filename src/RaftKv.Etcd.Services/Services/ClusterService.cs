@@ -4,7 +4,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Maintenance;
+using RaftKv.Startup;
 
 namespace RaftKv.Etcd.Services;
 

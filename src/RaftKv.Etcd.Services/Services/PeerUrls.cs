@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd.Calls;
-using RaftKv.Maintenance;
+using RaftKv.Startup;
 
 namespace RaftKv.Etcd.Services;
 

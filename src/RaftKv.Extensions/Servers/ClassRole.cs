@@ -3,8 +3,8 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Classes;
 using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Startup;
 
 namespace RaftKv.Extensions;
 

@@ -1,9 +1,9 @@
 using System.Diagnostics.Metrics;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Nodes;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Startup;
 
 namespace RaftKv.Extensions;
 

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Logging;
 using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Extensions;

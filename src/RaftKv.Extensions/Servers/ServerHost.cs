@@ -3,9 +3,9 @@ using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Hosting.Nodes;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Extensions;

@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Extensions;

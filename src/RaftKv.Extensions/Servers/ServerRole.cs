@@ -2,9 +2,9 @@ using System.Diagnostics.Metrics;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
 using RaftKv.Hosting.Nodes;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Startup;
 
 namespace RaftKv.Extensions;
 

@@ -1,10 +1,10 @@
 using System.Collections.Concurrent;
 using RaftKv.Client;
 using RaftKv.Hosting.Nodes;
-using RaftKv.Maintenance;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Startup;
 
 namespace RaftKv.Extensions;
 

@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Hosting.Threading;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Startup;
 
 namespace RaftKv.Hosting.Nodes;
 

@@ -5,10 +5,10 @@ using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
-using RaftKv.Maintenance;
 using RaftKv.Node.Http;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Node.Startup;

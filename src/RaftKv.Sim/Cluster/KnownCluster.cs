@@ -1,10 +1,10 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Wire;
 
 namespace RaftKv.Sim.Cluster;

@@ -1,10 +1,10 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using RaftKv.Wire;
 

@@ -1,5 +1,5 @@
-using RaftKv.Maintenance;
 using RaftKv.Platform;
+using RaftKv.Startup;
 
 namespace RaftKv.Sim.Cluster;
 

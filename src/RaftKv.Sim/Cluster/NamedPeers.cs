@@ -1,7 +1,7 @@
 using System.Security.Cryptography.X509Certificates;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Rpc;
+using RaftKv.Startup;
 
 namespace RaftKv.Sim.Cluster;
 

@@ -1,8 +1,8 @@
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Cluster;

@@ -1,12 +1,12 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using RaftKv.Wire;
 

@@ -3,6 +3,7 @@ using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 
 namespace RaftKv.Sim.Faults;
 
@@ -72,7 +73,7 @@ internal sealed class SickMembers(SimWorld world, IReadOnlyList<SimNode> members
         victim.Host.Start();
         return () => victim.Serving -= Hold;
 
-        void Hold(Maintenance.StoreNode node, NodePlatform platform) => HoldEntries(victim, end);
+        void Hold(StoreNode node, NodePlatform platform) => HoldEntries(victim, end);
     }
 
     private void HoldEntries(Machine victim, TimeSpan end)

@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Maintenance;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Member = RaftKv.Etcd.Protocol.Member;
 

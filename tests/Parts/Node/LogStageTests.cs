@@ -3,9 +3,9 @@ using RaftKv.Consensus;
 using RaftKv.Hosting;
 using RaftKv.Hosting.Disk;
 using RaftKv.Hosting.Nodes;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Server;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

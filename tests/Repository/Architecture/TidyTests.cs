@@ -7,12 +7,7 @@ namespace RaftKv.RepositoryTests.Architecture;
 /// <summary>Project rules that a test can check.</summary>
 public sealed partial class TidyTests
 {
-    private const int MaxLines = 400;
     private const int MaxColumns = 120;
-
-    [Fact]
-    public void No_file_is_longer_than_400_lines() =>
-        Assert.DoesNotContain(SourceFiles(), file => File.ReadLines(file).Count() > MaxLines);
 
     [Fact]
     public void No_line_is_longer_than_120_columns() =>

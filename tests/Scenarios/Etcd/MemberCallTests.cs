@@ -1,8 +1,8 @@
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Sim.Cluster;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;

@@ -1,9 +1,9 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
+using RaftKv.Startup;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;
 

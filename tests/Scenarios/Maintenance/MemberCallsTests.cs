@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
+using RaftKv.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Maintenance;

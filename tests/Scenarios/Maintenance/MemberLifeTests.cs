@@ -6,6 +6,7 @@ using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

@@ -11,6 +11,7 @@ using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

@@ -4,6 +4,7 @@ using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Releases;

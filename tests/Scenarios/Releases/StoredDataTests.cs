@@ -7,6 +7,7 @@ using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

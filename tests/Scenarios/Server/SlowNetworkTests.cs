@@ -1,9 +1,9 @@
 using RaftKv.Etcd;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

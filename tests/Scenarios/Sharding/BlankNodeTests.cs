@@ -1,9 +1,9 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

@@ -1,12 +1,12 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

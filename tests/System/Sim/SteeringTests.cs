@@ -93,9 +93,9 @@ public sealed class SteeringTests
         Assert.Contains("PASSED: 2 seeds", $"{output}", StringComparison.Ordinal);
         var unreached = File.ReadAllLines(file).Select(place => place.Replace('\\', '/')).ToArray();
         // Every run has an election, and none has forged messages.
-        Assert.DoesNotContain(FirstStatement("Consensus/Raft.Election.cs", "void BecomeLeader("), unreached);
+        Assert.DoesNotContain(FirstStatement("Consensus/Elections/Raft.Election.cs", "void BecomeLeader("), unreached);
         Assert.Contains(
-            unreached, place => place.StartsWith("RaftKv/Consensus/Raft.Refusals.cs:", StringComparison.Ordinal));
+            unreached, place => place.StartsWith("RaftKv/Consensus/Replication/Raft.Refusals.cs:", StringComparison.Ordinal));
         Assert.All(unreached, place => Assert.Matches(@"^([\w.]+/)+[\w.]+\.cs:\d+$", place));
     }
 

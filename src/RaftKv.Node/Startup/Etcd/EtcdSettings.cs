@@ -2,9 +2,9 @@ using System.Globalization;
 using System.Net;
 using RaftKv.Hosting.Disk;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Startup;
 
 namespace RaftKv.Node.Startup;
 

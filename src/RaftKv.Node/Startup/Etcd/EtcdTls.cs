@@ -1,7 +1,7 @@
 using System.Net.Security;
 using System.Security.Authentication;
-using RaftKv.Maintenance;
 using RaftKv.Rpc;
+using RaftKv.Startup;
 
 namespace RaftKv.Node.Startup;
 

@@ -1,6 +1,6 @@
 using System.Text;
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
+using RaftKv.Startup;
 
 namespace RaftKv.Node.Startup;
 

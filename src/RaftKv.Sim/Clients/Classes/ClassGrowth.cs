@@ -1,8 +1,8 @@
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 
 namespace RaftKv.Sim.Clients;
 

@@ -2,7 +2,6 @@ using System.Runtime.ExceptionServices;
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
 using RaftKv.Server;
@@ -11,6 +10,7 @@ using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using RaftKv.Wire;
 

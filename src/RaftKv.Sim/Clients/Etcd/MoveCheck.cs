@@ -10,6 +10,7 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Clients.Etcd;

@@ -9,6 +9,7 @@ using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Clients;
@@ -126,7 +127,7 @@ internal sealed class PlainCluster : IEtcdPorts
         return new ClientCall(_world, ClientHost, this, exchange, request) { Received = static _ => { } };
     }
 
-    private void Serve(int position, Maintenance.StoreNode node, NodePlatform platform)
+    private void Serve(int position, StoreNode node, NodePlatform platform)
     {
         var loop = (SimLoop)platform.Loop;
         var monitor = new MemberMonitor(_world, loop);

@@ -1,11 +1,11 @@
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Sim.Faults;

@@ -1,8 +1,8 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Sim.Clients;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

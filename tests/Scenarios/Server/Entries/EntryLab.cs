@@ -4,13 +4,13 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.KeyValue;
-using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
+using RaftKv.Startup;
 using RaftKv.Storage;
 using Xunit;
 

@@ -1,6 +1,6 @@
 using System.Net.Security;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// A further API of a hosted store, which is etcd's. With this interface, neither package needs the other: the host

@@ -1,8 +1,9 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
+using RaftKv.Maintenance;
 using RaftKv.Server;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// Lets a running node without data enter only the cluster of the members that its options name. Another cluster may

@@ -1,10 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// Finds out what a member can do whose files no longer say who it is, or who could repair it. Its advice never begins

@@ -1,10 +1,11 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>Finds the id of a member with a <see cref="MemberPlan"/>, in its directory or at the others.</summary>
 internal static class MemberStart

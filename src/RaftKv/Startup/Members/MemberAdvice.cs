@@ -1,4 +1,4 @@
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>The settings and commands that the messages about lost or damaged data name.</summary>
 /// <param name="Directory">The setting for the data directory.</param>

@@ -5,7 +5,7 @@ using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>Lets the other members replace the damaged data of a node with one group, before it starts.</summary>
 internal static partial class MemberRepair

@@ -1,6 +1,6 @@
 using RaftKv.Server;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>A running node as its host sees it, whatever it replicates. Use it on the node's loop only.</summary>
 internal interface IMemberNode

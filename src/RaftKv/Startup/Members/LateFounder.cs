@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Server;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// Keeps a founder out of a cluster in which it has run with other data. <see cref="BlankMember"/> listens only for a

@@ -1,7 +1,8 @@
 using RaftKv.Client;
+using RaftKv.Maintenance;
 using RaftKv.Server;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// The signs of a cluster that does not answer a <see cref="BlankMember"/>. Each forbids a founding, and ends some time

@@ -2,7 +2,7 @@ using System.IO.Hashing;
 using System.Text;
 using RaftKv.Consensus;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// A member as etcd's flags describe it. They name no id: a founder derives it from the first members, a

@@ -1,11 +1,12 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// Decides whether a member with an empty directory founds a cluster, joins one, or has lost its data. etcd's flags say

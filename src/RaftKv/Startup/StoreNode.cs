@@ -1,11 +1,12 @@
 using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>The store of a node, as <c>serve</c> starts and stops it. Use it on the node's loop only.</summary>
 internal sealed partial class StoreNode(

@@ -2,7 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Server;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>Creates and owns the state machines of a hosted node. Use it on the node's loop only.</summary>
 internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateMachine<TResult>> create)

@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// The addresses of the members. With one CA for members and clients, they decide who is a member. A node that lags may

@@ -1,9 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>The operator's options for a <see cref="StoreNode"/> or a <see cref="MachineNode{TResult}"/>.</summary>
 /// <param name="Server">The options of the server. The data decides whether it has shards.</param>

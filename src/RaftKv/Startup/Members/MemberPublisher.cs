@@ -4,7 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Server;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// Keeps the cluster's <see cref="MemberProfile"/> of this member equal to its flags, and asks for the vote of a member

@@ -4,7 +4,7 @@ using RaftKv.Platform;
 using RaftKv.Server;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// The groups of a user's state machine on a node, as a host starts and stops them. It shares its founding, joining

@@ -1,9 +1,10 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Storage;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// Keeps a store and a user's state machine out of each other's directory. Their files have the same form, and one

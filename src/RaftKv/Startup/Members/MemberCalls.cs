@@ -1,8 +1,9 @@
 using RaftKv.Client;
+using RaftKv.Maintenance;
 using RaftKv.Platform;
 using RaftKv.Server;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>The calls of a member to the others, as their client. Each gives up after a few elections.</summary>
 /// <remarks>

@@ -1,6 +1,6 @@
 using RaftKv.Consensus;
 
-namespace RaftKv.Maintenance;
+namespace RaftKv.Startup;
 
 /// <summary>
 /// The name and the URLs of a member in etcd's API. It is the member's <see cref="Member.Note"/>, so it changes in
