@@ -23,7 +23,7 @@ internal static class OptionalSnapshot
         if (file.EndsWith(SpillFile.Suffix, StringComparison.Ordinal))
             return isOfGroup;
         if (file.Contains(own, StringComparison.Ordinal))
-            return snapshots.IsSavingOptional;
+            return snapshots.State is SaveState.Measuring or SaveState.Optional;
         return isOfGroup && !raft.Configuration.IsVoter(raft.Id);
     }
 }

@@ -41,8 +41,10 @@ internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedCon
         World.Scheduler.Record(
             null, TraceKind.Fault, host, server.Group.Value, $"{machine.Host} is asked for a backup of {server.Group}");
         var shrinks = Swarm.Often(Choose, "free space shrinks");
-        machine.Host.Post(() => server.Replica.Background.Run(
-            _ => shrinks && CanBeginAtOnce(machine, server) ? ShrinkAsync(machine, server) : ReadAsync(server)));
+        var leaves = Swarm.Often(Choose, "the client leaves");
+        machine.Host.Post(() => server.Replica.Background.Run(_ => shrinks && CanBeginAtOnce(machine, server)
+            ? ShrinkAsync(machine, server)
+            : ReadAsync(server, leaves)));
     }
 
     private static bool CanBeginAtOnce(Machine machine, KvServer server) =>
@@ -79,8 +81,10 @@ internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedCon
         }
     }
 
-    /// <summary>Reads only the beginning and the end. The operator's backups check the content.</summary>
-    private async Task ReadAsync(KvServer server)
+    /// <summary>
+    /// Reads the beginning, and the end unless the client leaves. The operator's backups check the content.
+    /// </summary>
+    private async Task ReadAsync(KvServer server, bool leaves)
     {
         var replica = server.Replica;
         var wanted = new SnapshotId(replica.Applied, Term.Zero);
@@ -89,13 +93,13 @@ internal sealed class BackupRequests(SimWorld world, SimCluster cluster, SeedCon
         {
             while (wanted.Index > LogIndex.Zero && replica is { IsStopped: false, Owner.Difference: null })
             {
-                if (await replica.Snapshots.ReadForClientAsync(new(wanted, offset)) is not { } chunk)
+                if (await replica.Backups.ReadAsync(new(wanted, offset)) is not { } chunk)
                 {
                     await Task.Delay(configuration.ElectionTimeout / 4, server.Node.Time);
                     continue;
                 }
 
-                if (chunk.Offset + chunk.Data.Length == chunk.TotalBytes)
+                if (leaves || chunk.Offset + chunk.Data.Length == chunk.TotalBytes)
                     return;
                 wanted = chunk.Snapshot;
                 offset = chunk.TotalBytes;

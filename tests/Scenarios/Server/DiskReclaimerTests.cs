@@ -55,7 +55,7 @@ public sealed class DiskReclaimerTests
     public void A_smaller_part_comes_back_on_request_even_after_an_abandoned_backup() => Rig.Run(async rig =>
     {
         await FillAsync(rig);
-        await _server.Replica.Snapshots.ReadForClientAsync(new(_server.Replica.Raft.Snapshot, 0));
+        await _server.Replica.Backups.ReadAsync(new(_server.Replica.Raft.Snapshot, 0));
         await KeepOnlyAsync(key => key >= 30);
         await rig.SleepAsync(TimeSpan.FromMinutes(2));
         Assert.True(FileBytes(rig) > 100 * ValueBytes);
@@ -72,13 +72,14 @@ public sealed class DiskReclaimerTests
     {
         await FillAsync(rig);
         var snapshots = _server.Replica.Snapshots;
-        var piece = (await snapshots.ReadForClientAsync(new(snapshots.InForce, 0)))!.Value;
+        var piece = (await _server.Replica.Backups.ReadAsync(new(snapshots.InForce, 0)))!.Value;
         await KeepOnlyAsync(key => key % 10 == 0);
         await rig.SleepAsync(Rig.Moment);
         Assert.True(FileBytes(rig) > 100 * ValueBytes);
 
+        var backups = _server.Replica.Backups;
         while (!isAbandoned && piece.Offset + piece.Data.Length < piece.TotalBytes)
-            piece = (await snapshots.ReadForClientAsync(new(piece.Snapshot, piece.Offset + piece.Data.Length)))!.Value;
+            piece = (await backups.ReadAsync(new(piece.Snapshot, piece.Offset + piece.Data.Length)))!.Value;
         await rig.SleepAsync(isAbandoned ? TimeSpan.FromMinutes(2) : LabCluster.ElectionTimeout);
 
         await RequireValuesAsync(rig, 10);

@@ -41,7 +41,7 @@ public sealed class LateServerTests
         var follower = cluster.Follower.Replica;
         leader.Snapshots.TakeNow();
         await rig.SleepAsync(Rig.Moment);
-        var piece = await leader.Snapshots.ReadForClientAsync(new(leader.Raft.Snapshot, 0));
+        var piece = await leader.Backups.ReadAsync(new(leader.Raft.Snapshot, 0));
         var message = new Message(leader.Raft.Id, follower.Raft.Id, leader.Raft.Term, 1, piece!.Value);
         follower.SnapshotTransfers.Start(new() { SnapshotChunks = { message } });
         await rig.SleepAsync(Rig.Moment);

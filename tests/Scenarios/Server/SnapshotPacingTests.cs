@@ -76,7 +76,7 @@ public sealed class SnapshotPacingTests
         var paced = clerk.PutAsync("k", "paced");
         await rig.SleepAsync(Rig.Ms(10));
         await server.Replica.ReadAsync();
-        Assert.False(snapshots.Paced.IsEmpty);
+        Assert.False(server.Replica.Pacing.Paced.IsEmpty);
 
         await paced;
 

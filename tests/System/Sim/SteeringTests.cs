@@ -95,7 +95,8 @@ public sealed class SteeringTests
         // Every run has an election, and none has forged messages.
         Assert.DoesNotContain(FirstStatement("Consensus/Elections/Raft.Election.cs", "void BecomeLeader("), unreached);
         Assert.Contains(
-            unreached, place => place.StartsWith("RaftKv/Consensus/Replication/Raft.Refusals.cs:", StringComparison.Ordinal));
+            unreached,
+            place => place.StartsWith("RaftKv/Consensus/Replication/Raft.Refusals.cs:", StringComparison.Ordinal));
         Assert.All(unreached, place => Assert.Matches(@"^([\w.]+/)+[\w.]+\.cs:\d+$", place));
     }
 

@@ -43,7 +43,7 @@ internal struct OpenWaits
         var raft = replica.Raft;
         Add(WaitKind.LogFlush, raft.DurableIndex < raft.LastIndex);
         Add(WaitKind.Proposal, replica.Proposals.Count > 0);
-        Add(WaitKind.PacedProposal, !replica.Snapshots.Paced.IsEmpty);
+        Add(WaitKind.PacedProposal, !replica.Pacing.Paced.IsEmpty);
         Add(WaitKind.QueuedWrite, server.Queue.Count > 0);
         Add(WaitKind.WriteView, server.StateMachine.Awaited.Count > 0);
         Add(WaitKind.Failover, replica.NextLeader.Count > 0);

@@ -271,7 +271,7 @@ internal sealed class PairFaults : InterruptingFaults
         // The node must have seen room for its snapshot, or it would not write at all.
         void FillAtSnapshot()
         {
-            if (target.Server.Replica.Snapshots.IsSavingOptional && !IsStopped)
+            if (target.Server.Replica.Snapshots.State is SaveState.Measuring or SaveState.Optional && !IsStopped)
                 Fill();
         }
     }

@@ -196,7 +196,7 @@ internal sealed class DiskReclaimer : IDisposable
 
         void CheckAgain()
         {
-            _replica.Snapshots.ForgetIdleReaders();
+            _replica.Backups.ForgetIdleReaders();
             _ = _replica.Storage.MaintainAsync();
             WaitForReadersBefore(index);
         }
@@ -208,7 +208,7 @@ internal sealed class DiskReclaimer : IDisposable
             await _replica.NextTurn.WaitAsync();
         if (_replica.IsStopped)
             return;
-        _replica.Snapshots.ForgetIdleReaders();
+        _replica.Backups.ForgetIdleReaders();
         await _replica.Storage.MaintainAsync();
         if (_machine.State.Scratch is { } scratch)
             await scratch.DiscardFreeAsync(static async () => await Task.Yield());

@@ -77,7 +77,7 @@ public sealed partial class Replica<TResult>
     internal void EnqueueProposal(long number, ReadOnlyMemory<byte> command)
     {
         if (PacesProposals)
-            Snapshots.Paced.Add(Input.Propose(number, command));
+            Pacing.Paced.Add(Input.Propose(number, command));
         else
             _inbox.Add(Input.Propose(number, command));
     }

@@ -96,8 +96,8 @@ public sealed partial class Replica<TResult>
                 _pendingReads.LeaderLost(_raft.CommitIndex);
             if (!_raft.AwaitsLeader)
                 NextLeader.Release();
-            if (!Snapshots.PacesCommands)
-                Snapshots.Paced.Release();
+            if (!Pacing.PacesCommands)
+                Pacing.Paced.Release();
             Submissions.OfferUnsent();
             NextTurn.Release();
             _silence.TurnEnded();

@@ -66,7 +66,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Notices = new(name, _raft, options, logger, platform.Time, _monitor, peers, observer);
         var space = new SnapshotSpace(this, persister, () => machine.StateBytes);
         Spill = new(this, _raft, persister.Spill, options, Notices);
-        Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, recovered.Snapshot, Now);
+        Pacing = new(this, _raft, options, space, () => Snapshots!.IsSaving);
+        Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, Pacing, recovered.Snapshot);
+        Backups = new(this, _raft, machine, persister, Snapshots, Notices, Now);
         SnapshotTransfers = new(this, _raft, persister, options, peers, space);
         Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill);
         _installer = new(this, _raft, machine, persister, Snapshots);
@@ -145,6 +147,10 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal ReplicaSnapshots<TResult> Snapshots { get; }
 
+    internal LogPacing Pacing { get; }
+
+    internal ReplicaBackups<TResult> Backups { get; }
+
     internal SnapshotTransfers SnapshotTransfers { get; }
 
     internal ReplicaDisk<TResult> Disk { get; }
@@ -170,10 +176,10 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         : WaitsForSnapshot ? _logTooLong
         : _raft.Role == Role.Leader && Disk.IsLogFull ? _diskFull : null;
 
-    private bool PacesProposals => Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
+    private bool PacesProposals => Pacing.PacesCommands || !Pacing.Paced.IsEmpty;
 
     /// <summary>A full snapshot paces commands instead of refusing them, as long as their queue has room.</summary>
-    private bool WaitsForSnapshot => PacesProposals ? Snapshots.Paced.IsFull : Snapshots.IsLogTooLong;
+    private bool WaitsForSnapshot => PacesProposals ? Pacing.Paced.IsFull : Pacing.IsLogTooLong;
 
     /// <summary>The largest command that fits into a message. Tests lower it.</summary>
     internal int MaxCommandBytes { get; set; }
@@ -204,9 +210,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Condition.Note(message);
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
-            if (!_raft.Accepts(message) || Snapshots.RefusesEntries)
+            if (!_raft.Accepts(message) || Pacing.RefusesEntries)
             {
-                _raft.NoteRefused(message, Snapshots.RefusesEntries ? "its log is full" : "it hears another leader");
+                _raft.NoteRefused(message, Pacing.RefusesEntries ? "its log is full" : "it hears another leader");
                 return;
             }
 
@@ -285,7 +291,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         return new ProposalOutcome<Configuration>(outcome.Status, configuration, outcome.Leader, outcome.Reason);
     }
 
-    Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotRequest request) => Snapshots.ReadForClientAsync(request);
+    Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotRequest request) => Backups.ReadAsync(request);
 
     /// <summary>Stops the replica. Waiting callers get <see cref="ProposalStatus.Unknown"/>.</summary>
     public void Dispose()

@@ -6,56 +6,31 @@ using RaftKv.Storage;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Takes a replica's snapshots, and reads them for backups. While one is saved, it also keeps the log from outgrowing
-/// its memory. The work runs on the loop between turns, and its results become inputs of the core.
+/// Takes a replica's snapshots. The work runs on the loop between turns, and its results become inputs of the core.
 /// </summary>
 internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
-    ReplicaNotices notices, LogSpill spill, SnapshotSpace space, SnapshotId recovered, Func<long> now)
+    ReplicaNotices notices, LogSpill spill, SnapshotSpace space, LogPacing pacing, SnapshotId recovered)
 {
-    /// <summary>
-    /// The part of the log's limit that a full snapshot releases as it proceeds. It begins with half of the log and the
-    /// trailing entries, so about this part is free.
-    /// </summary>
-    private const int PacedPartOfLog = 3;
-
-    /// <summary>The log may be so much longer while a snapshot waits for space, to let deletions pass.</summary>
-    private const double WaitingLogFactor = 1.4;
-
-    /// <summary>A client that asks for no chunk of its backup for so long has given up.</summary>
-    private const long BackupSilenceTicks = TimeSpan.TicksPerMinute;
-
     private readonly CompactionPolicy _compaction = new(options);
 
     /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
     private SnapshotId _lastCut = recovered;
-    private long _clientReadAt;
-    private MemorySnapshot<TResult>? _inMemory;
-    private bool _isPreparingForClient;
-
-    // Why the snapshot that a client has asked for has no room. The client learns it with its next request.
-    private (LogIndex Wanted, long At, string Reason)? _refusal;
-
-    // The full snapshot that is being saved, and the sizes of the state and the log at its beginning.
-    private (ReplicaCut Cut, long StateBytes, long LogBytes)? _fullSave;
-
-    public PacedProposals Paced { get; } = new(replica, options.Raft.MaxUncommittedBytes);
 
     public FirstCatchUp CatchUp { get; } = new(replica, raft);
 
     /// <summary>A restore neither reads nor ends before this task. The simulator sets it.</summary>
     public Func<Task> Delay { get; set; } = () => Task.CompletedTask;
 
-    /// <summary>Whether a snapshot of this replica's state is on its way to the disk.</summary>
-    public bool IsSaving { get; private set; }
+    public SaveState State { get; private set; }
 
-    /// <summary>Whether that snapshot is full on request. The node itself needs no such snapshot.</summary>
-    public bool IsSavingOptional { get; private set; }
+    /// <summary>Whether the state is cut for a snapshot. There is one cut at a time.</summary>
+    public bool IsSaving => State != SaveState.Idle;
 
-    /// <summary>How many of those have had no room.</summary>
+    /// <summary>How many optional snapshots have had no room.</summary>
     public int GivenUp { get; private set; }
 
-    /// <summary>The length of the full snapshot that is being saved, if it is due and seems to fit.</summary>
+    /// <summary>In the state <see cref="SaveState.Full"/>, the snapshot's length if it seems to fit.</summary>
     public long ClaimedBytes { get; private set; }
 
     /// <summary>How many snapshots and measurements have begun. Several in a row may cut the same entry.</summary>
@@ -63,25 +38,6 @@ internal sealed class ReplicaSnapshots<TResult>(
 
     /// <summary>The snapshot that was begun or restored last, unless it was given up.</summary>
     public SnapshotId LastCut => _lastCut;
-
-    /// <summary>
-    /// Whether the leader must accept no command, because its log could use up the memory before the snapshot is saved
-    /// that shortens it.
-    /// </summary>
-    public bool IsLogTooLong => IsSaving
-        ? LogBytes >= PacedLimit(MaxLogBytes, MaxLogBytes / PacedPartOfLog)
-        : space.IsWaiting && LogBytes >= WaitingLogFactor * MaxLogBytes;
-
-    /// <summary>Whether commands wait for the next steps of a full snapshot. Those then start a turn.</summary>
-    public bool PacesCommands => _fullSave is not null && raft.Role == Role.Leader && IsLogTooLong;
-
-    /// <summary>
-    /// Whether a follower must accept no entries until it has saved, restored or applied what fills its log. It allows
-    /// a quarter more than the leader, so that the leader usually stops first. That costs less than sending again.
-    /// </summary>
-    public bool RefusesEntries => IsSaving || replica.State.IsRestoring || replica.Applied < raft.CommitIndex
-        ? LogBytes >= PacedLimit(1.25 * MaxLogBytes, MaxLogBytes / 4)
-        : space.IsWaiting && LogBytes >= 1.25 * WaitingLogFactor * MaxLogBytes;
 
     /// <summary>The approximate memory of the log.</summary>
     public long LogBytes => CompactionPolicy.MemoryOf(raft.Log);
@@ -157,76 +113,8 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
     }
 
-    /// <summary>Lets the snapshots go that were kept for an abandoned transfer or backup.</summary>
-    public void ForgetIdleReaders() => persister.ForgetSnapshotReaders(reader => reader == NodeId.None
-        ? now() - _clientReadAt > BackupSilenceTicks
-        : raft.OldestSnapshotInTransfer is null);
-
     /// <inheritdoc cref="SnapshotStore.HasReaderBefore"/>
     public bool HasReaderBefore(LogIndex index) => persister.HasSnapshotReaderBefore(index);
-
-    /// <inheritdoc cref="IReplica.ReadSnapshotAsync"/>
-    public async Task<InstallSnapshot?> ReadForClientAsync(SnapshotRequest request)
-    {
-        var (snapshot, offset, _) = request;
-        if (replica.IsStopped || replica.State.IsRestoring)
-            return null;
-        if (raft.IsWithdrawn)
-        {
-            _inMemory ??= new(replica, raft, machine, persister.ChunkBytes);
-            return IsSaving ? null : await _inMemory.ReadAsync(snapshot, offset);
-        }
-
-        if ((persister.NewestFullSnapshot?.Id.Index ?? LogIndex.Zero) < snapshot.Index)
-        {
-            ThrowIfRefused(snapshot.Index);
-            // The snapshot goes to the disk first. Otherwise a slow client would keep the state frozen.
-            if (!IsSaving && !_isPreparingForClient && replica.Applied >= snapshot.Index)
-                replica.Background.Run(_ => PrepareForClientAsync(snapshot.Index));
-            return null;
-        }
-
-        try
-        {
-            Moments.Reach(Moment.SnapshotReadByClient);
-            _clientReadAt = now();
-            var chunk = await persister.ReadSnapshotAsync(snapshot, offset);
-            return new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
-        }
-        catch (Exception fault)
-        {
-            replica.Fail(fault);
-            return null;
-        }
-    }
-
-    private async Task PrepareForClientAsync(LogIndex wanted)
-    {
-        _isPreparingForClient = true;
-        try
-        {
-            await TakeOptionalAsync();
-        }
-        catch (DiskFullException full)
-        {
-            // The snapshot may have ended early, so its own figure can be far too low.
-            var reason = $"{full.Message}. The whole state has about {machine.StateBytes} bytes";
-            _refusal = (wanted, now(), reason);
-            notices.RefusesSnapshot(reason);
-        }
-
-        _isPreparingForClient = false;
-    }
-
-    /// <summary>A refusal counts once, because the operator may make room before the next attempt.</summary>
-    private void ThrowIfRefused(LogIndex index)
-    {
-        if (_refusal is not var (wanted, at, reason) || index > wanted)
-            return;
-        _refusal = null;
-        if (now() - at < BackupSilenceTicks)
-            throw new DiskFullException(reason);
-    }
 
     /// <summary>Runs a step of an optional snapshot as soon as the state can be cut.</summary>
     private async Task WhenIdleAsync(Func<Task> step)
@@ -245,7 +133,7 @@ internal sealed class ReplicaSnapshots<TResult>(
     {
         if (!machine.CanCutChanges)
             return;
-        IsSaving = IsSavingOptional = true;
+        State = SaveState.Measuring;
         SavesBegun++;
         try
         {
@@ -267,28 +155,15 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
         finally
         {
-            IsSaving = IsSavingOptional = false;
+            State = SaveState.Idle;
             replica.ScheduleTurn();
         }
-    }
-
-    /// <summary>
-    /// Lowers a limit of the log while a full snapshot is saved, and raises it as the snapshot proceeds. Such a
-    /// snapshot may take long. This way all writes slow down, instead of timing out at its end.
-    /// </summary>
-    private double PacedLimit(double limit, long mostPacedBytes)
-    {
-        if (_fullSave is not var (cut, stateBytes, logBytes))
-            return limit;
-        var unsaved = Math.Max(0, 1 - ((double)cut.WrittenBytes / stateBytes));
-        var pacedBytes = Math.Clamp(limit - logBytes, 0, mostPacedBytes);
-        return limit - (unsaved * pacedBytes);
     }
 
     private async Task EndStepAsync(ReplicaCut cut)
     {
         await cut.WaitAsync();
-        if (!Paced.IsEmpty && !PacesCommands)
+        if (!pacing.Paced.IsEmpty && !pacing.PacesCommands)
             replica.ScheduleTurn();
         await Task.Yield();
     }
@@ -318,8 +193,7 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
 
         var wasSaving = IsSaving;
-        IsSaving = true;
-        IsSavingOptional = isOptional;
+        State = isOptional ? SaveState.Optional : isChanges ? SaveState.Changes : SaveState.Full;
         SavesBegun++;
         Moments.Reach(Moment.SnapshotCut);
         var baseOfChanges = _lastCut;
@@ -337,7 +211,7 @@ internal sealed class ReplicaSnapshots<TResult>(
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;
-            var bytes = await SaveAsync(snapshot, cut, isChanges);
+            var bytes = await SaveAsync(snapshot, cut);
             if (replica.IsStopped)
                 return;
             optional?.Confirm();
@@ -364,28 +238,31 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
         finally
         {
-            IsSaving = IsSavingOptional = false;
-            _fullSave = null;
+            State = SaveState.Idle;
+            pacing.FullSaveEnded();
             replica.ScheduleTurn();
         }
     }
 
     /// <summary>Writes a cut, and records how much space it has taken or lacked.</summary>
-    private async Task<long?> SaveAsync(SnapshotId snapshot, ReplicaCut cut, bool isChanges)
+    private async Task<long?> SaveAsync(SnapshotId snapshot, ReplicaCut cut)
     {
-        _fullSave = isChanges ? null : (cut, Math.Max(1, machine.StateBytes), LogBytes);
-        ClaimedBytes = !isChanges && !IsSavingOptional && space.Fits ? space.NextBytes : 0;
+        var isChanges = State == SaveState.Changes;
+        var isOptional = State == SaveState.Optional;
+        if (!isChanges)
+            pacing.FullSaveBegan(cut, machine.StateBytes);
+        ClaimedBytes = State == SaveState.Full && space.Fits ? space.NextBytes : 0;
         persister.RenewSnapshotReaders(raft.IsReceivingSnapshot);
         var logBytes = space.Cut(raft.Log);
         try
         {
             var bytes = await persister.SaveSnapshotAsync(
-                snapshot, cut, () => EndStepAsync(cut), isChanges, IsSavingOptional);
+                snapshot, cut, () => EndStepAsync(cut), isChanges, isOptional);
             var isNewState = !isChanges && bytes is not null;
             space.Saved(logBytes, isNewState ? SnapshotHeader.FileBytesFor(bytes!.Value, persister.ChunkBytes) : null);
             return bytes;
         }
-        catch (DiskFullException) when (!IsSavingOptional)
+        catch (DiskFullException) when (!isOptional)
         {
             space.Failed(!isChanges, cut.WrittenBytes);
             throw;
