@@ -55,6 +55,28 @@ public sealed class SnapshotSendingScenarios
         Assert.Equal(cluster[1].Raft.CommitIndex, follower.Raft.CommitIndex);
     }
 
+    [Theory]
+    [InlineData(0, 5)]
+    [InlineData(8, 10)]
+    public void Entries_worth_keeping_are_kept_for_a_follower_whose_acknowledgements_lag(long worthFrom, long keptAfter)
+    {
+        var leader = new TestServer(1, 3);
+        leader.Elect();
+        foreach (var probe in leader.Take())
+            leader.Acknowledge(probe);
+        leader.Propose([.. Enumerable.Repeat("x", 9)]);
+        foreach (var append in leader.Take().Where(message => message.To == Id(2)))
+            leader.Acknowledge(append);
+        leader.Apply();
+        Compact(leader, snapshot: 8, through: 5);
+        leader.Raft.FirstWorthKeeping = new LogIndex(worthFrom);
+        Assert.True(leader.Raft.Followers[1].Match < leader.Raft.Log.BaseIndex);
+
+        var oldest = leader.Raft.OldestAwaited(leader.Raft.Log.BaseIndex);
+
+        Assert.Equal(keptAfter, oldest?.Value);
+    }
+
     /// <summary>The leader keeps the entries after this snapshot.</summary>
     [Fact]
     public void A_snapshot_is_in_transfer_only_while_the_follower_answers()

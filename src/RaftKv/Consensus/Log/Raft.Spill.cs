@@ -37,7 +37,13 @@ public sealed partial class Raft
         LogIndex? oldest = null;
         foreach (var follower in _followers)
         {
-            if (AwaitedPosition(follower) is { } position && position >= from)
+            if (AwaitedPosition(follower) is not { } position)
+                continue;
+            // The acknowledgements of a distant follower can lag behind for good, although it lacks no earlier entry.
+            var isOnItsWay = follower.State == ReplicationState.Replicate && follower.Next > from;
+            if (isOnItsWay && from >= FirstWorthKeeping)
+                position = LogIndex.Max(position, from);
+            if (position >= from)
                 oldest = LogIndex.Min(oldest ?? position, position);
         }
 
