@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.World;
@@ -59,7 +60,8 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
         var isFull = fault is { IsDiskFull: true } && IsGrowing(file);
         if (!isFull && !file.EndsWith(SpillFile.Suffix, StringComparison.Ordinal))
         {
-            RequireExit(error?.Message ?? "an error");
+            var isOfStart = machine.Node is null && file.StartsWith(SnapshotHeader.Prefix, StringComparison.Ordinal);
+            RequireExit(error?.Message ?? "an error", isOfStart ? WatchForRepair() : static () => false);
         }
         // A start may end instead, and say how much room it needs.
         else if (machine.Node is not null)
@@ -74,19 +76,31 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
         || file.Contains(SnapshotHeader.Prefix, StringComparison.Ordinal)
         || file.Contains(BlankSegment.Prefix, StringComparison.Ordinal);
 
-    private void RequireExit(string error)
+    /// <summary>
+    /// A start reads ahead in a snapshot, so it may give up a damaged one before it sees an error there. That is right
+    /// if it then replaces all its data.
+    /// </summary>
+    private Func<bool> WatchForRepair()
+    {
+        var loop = machine.Host.Platform!.Loop;
+        var isRepaired = false;
+        Moments.Listener += moment => isRepaired |= moment == Moment.RepairReplaces && loop.IsCurrent;
+        return () => isRepaired;
+    }
+
+    private void RequireExit(string error, Func<bool> isRepaired)
     {
         var loop = machine.Host.Platform!.Loop;
         var deadline = machine.Options.Replica.Raft.ElectionTimeout;
         world.After(deadline, () =>
         {
             // A node that has lost its files keeps running, and promises nothing any more.
-            if (loop.IsStopped || machine.Server is { Replica.Raft.IsWithdrawn: true })
+            if (loop.IsStopped || isRepaired() || machine.Server is { Replica.Raft.IsWithdrawn: true })
                 return;
             // A node that has not begun to serve first removes its unfinished files, which takes as long as its disk.
             if (machine.Host.IsPaused || machine.Node is null)
             {
-                RequireExit(error);
+                RequireExit(error, isRepaired);
                 return;
             }
 

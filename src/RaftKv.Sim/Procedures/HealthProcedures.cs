@@ -82,8 +82,8 @@ internal sealed class HealthProcedures(Site site)
     {
         site.Say($"lets the certificate of {node.Address} expire");
         var (health, now) = (node.Server!.Node.Health, node.Host.Time.GetUtcNow());
-        // A client may have raised an alarm.
-        var faults = node.Server.StateMachine.Alarms.Raised.Count > 0 ? health.Faults.Count : 0;
+        // A client may have raised an alarm, or the node may still wait for one of its shards.
+        var faults = health.Faults.Count;
         foreach (var days in (int[])[365, 1])
         {
             health.Certificate = () => new CertificateExpiry("node.crt", now.AddDays(days));

@@ -63,6 +63,10 @@ public sealed class FaultFalseAlarmTests
         Assert.True(run.World.RunUntil(() => process.IsStopped, _timeout * 2));
     }
 
+    [Fact]
+    public void A_start_that_replaces_a_damaged_snapshot_may_miss_an_error_in_it() =>
+        Assert.Contains(Enumerable.Range(1, 60), SurvivesReadErrorAfter);
+
     [Theory]
     [InlineData(200, true)]
     [InlineData(60_000, false)]
@@ -258,5 +262,34 @@ public sealed class FaultFalseAlarmTests
                 node.Host.Start();
             });
         }
+    }
+
+    /// <summary>Starts a member with a damaged snapshot, and fails the first read after some operations.</summary>
+    private static bool SurvivesReadErrorAfter(int operations)
+    {
+        var (run, cluster) = Clusters.Create(_calm);
+        cluster.Configure(options => options with { Storage = options.Storage with { SnapshotChunkBytes = 64 } });
+        foreach (var host in cluster.Hosts)
+            host.Start();
+        Assert.True(run.World.RunUntil(cluster.IsSettled, _timeout * 30));
+        var machine = cluster.Machines[0];
+        machine.Host.Post(() => machine.Server!.Replica.Snapshots.TakeNow());
+        run.World.RunFor(_timeout);
+        machine.Host.Crash(isPowerLoss: false);
+        var snapshot = machine.Disk.Volume.Files.Values.Single(
+            file => file.Name.StartsWith("snapshot-", StringComparison.Ordinal));
+        snapshot.FlipBit(100, 0);
+        cluster.Current.NoteDamage(machine);
+        var disk = machine.Host.DiskFaults;
+        var hasFailed = false;
+        disk.Operated += () => disk.NextReadFails |= --operations == 0;
+        disk.Reported += () => hasFailed = true;
+
+        machine.Host.Start();
+        var process = machine.Host.Platform!.Loop;
+        run.World.RunFor(_timeout * 20);
+
+        Assert.Null(run.World.Failure);
+        return hasFailed && !process.IsStopped && machine.Node is not null;
     }
 }
