@@ -50,6 +50,9 @@ public sealed class ObserverTests
     private static async Task CompactAndResumeAsync(MeteredMember member, LabCall observer)
     {
         await ProclaimAsync(member, "present");
+        // The revisions right after that value must be gone, too, or the observer could simply go on there.
+        await member.CallAsync(new PutRequest { Key = Bytes("other") });
+        await member.CallAsync(new PutRequest { Key = Bytes("other") });
         await member.CallAsync(new CompactionRequest { Revision = member.Revision });
         var eventsAtRest = await CountEventsAsync(member.Rig);
         observer.Resume();
