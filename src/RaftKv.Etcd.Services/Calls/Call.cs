@@ -242,11 +242,7 @@ internal abstract class Call : IClientFlow, IWriteCaller
         return default;
     }
 
-    /// <summary>Lets the call fail when an event happens, until the result is disposed.</summary>
-    public CancellationTokenRegistration FailOn(Func<EtcdException> reason, CancellationToken happening) =>
-        happening.Register(() => Cancel(reason()));
-
-    /// <summary>Like <see cref="FailOn"/>, with <see cref="CancelSoon"/>.</summary>
+    /// <summary>Calls <see cref="CancelSoon"/> when an event happens, until the result is disposed.</summary>
     public CancellationTokenRegistration FailSoonOn(Func<EtcdException> reason, CancellationToken happening) =>
         happening.Register(() => CancelSoon(reason()));
 

@@ -39,6 +39,9 @@ internal sealed partial class HostedNode : IDisposable
     /// <summary>Whether clients get another certificate. Then a lone member needs none for its own port.</summary>
     public bool ServesClientsElsewhere { get; init; }
 
+    /// <summary>Watches the certificates of those other ports, if they have any. The caller disposes it.</summary>
+    public CertificateMonitor? ClientCertificates { get; init; }
+
     /// <summary>Starts the store. Call it on the loop.</summary>
     /// <param name="options">The options of the store.</param>
     /// <param name="platform">The platform of the <see cref="Machine"/>, perhaps with more listeners.</param>
@@ -94,8 +97,9 @@ internal sealed partial class HostedNode : IDisposable
 
     private void Inform(NodeHealth health)
     {
-        health.Certificate = () => Certificates?.Expiry;
-        health.RefusedCertificate = () => Certificates?.Warning;
+        health.Certificate = () => new[] { Certificates?.Expiry, ClientCertificates?.Expiry }
+            .OfType<CertificateExpiry>().MinBy(expiry => expiry.At);
+        health.RefusedCertificate = () => Certificates?.Warning ?? ClientCertificates?.Warning;
         health.Add(
             NodeHealth.Certificates,
             () => ServesClientsElsewhere && !health.HasPeers ? null : Certificates?.Fault(health.HasPeers));

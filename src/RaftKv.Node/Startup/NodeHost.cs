@@ -46,16 +46,17 @@ internal sealed class NodeHost : IDisposable
         (_options, _settings) = (options, settings);
         var (tls, log) = (settings?.PeerTls ?? options.Tls(), logging.CreateLogger("RaftKv.Node"));
         _forClients = settings?.ClientTls is { } forClients ? new TlsCredentials(forClients, log, isNode: true) : null;
+        if (_forClients is not null && !settings!.ClientTls!.IsAutomatic)
+            _clientCertificates = new CertificateMonitor(
+                _forClients, settings.ClientTls.CertFile, settings.TlsHosts, log);
         _node = new HostedNode(
             options.ToServerOptions(), options.DataDirectory, tls, logging, fault => _ended.TrySetResult(fault))
         {
             ServesClientsElsewhere = settings is not null,
+            ClientCertificates = _clientCertificates,
         };
         _machine = _node.Machine;
         _metrics = new NodeMetrics(_machine);
-        if (_forClients is not null && !settings!.ClientTls!.IsAutomatic)
-            _clientCertificates = new CertificateMonitor(
-                _forClients, settings.ClientTls.CertFile, settings.TlsHosts, log);
     }
 
     /// <summary>Founds a cluster: creates the node's data directory with the first configuration in it.</summary>
@@ -296,9 +297,6 @@ internal sealed class NodeHost : IDisposable
     /// <summary>Tells the health check about the ports for clients.</summary>
     private void Inform(NodeHealth health)
     {
-        health.Certificate = () => new[] { _node.Certificates?.Expiry, _clientCertificates?.Expiry }
-            .OfType<CertificateExpiry>().MinBy(expiry => expiry.At);
-        health.RefusedCertificate = () => _node.Certificates?.Warning ?? _clientCertificates?.Warning;
         if (_settings is not null)
             health.Add(NodeHealth.Ports, () => _etcd is null ? "the cluster does not know this member yet" : null);
     }

@@ -55,7 +55,7 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
     }
 
     public async ValueTask<ClusterMembers> AskMembersAsync(
-        MembershipRequest request, CancellationToken cancellationToken, Action<string>? busy = null)
+        MembershipRequest request, CancellationToken cancellationToken, Action<KvReply>? busy = null)
     {
         var reply = await AdministerAsync(request, cancellationToken, busy).OnLoopOrPool();
         return reply.Value is { } bytes && ConfigurationCodec.TryDecode(bytes.Span, out var configuration)
@@ -66,9 +66,9 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
     /// <summary>Sends a request to the leader, with retries.</summary>
     /// <param name="request">The request.</param>
     /// <param name="callers">Ends the call.</param>
-    /// <param name="busy">Gets the reason of each answer that says to wait, on the loop.</param>
+    /// <param name="busy">Gets each answer that says to wait, on the loop.</param>
     public Task<KvReply> AdministerAsync(
-        AdministrationRequest request, CancellationToken callers, Action<string>? busy = null) =>
+        AdministrationRequest request, CancellationToken callers, Action<KvReply>? busy = null) =>
         loop.RunAsync(async () =>
         {
             store.RequireOpen();
@@ -88,11 +88,11 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
             };
         });
 
-    private static async Task<RpcResult> ReportBusyAsync(Task<RpcResult> attempt, Action<string>? busy)
+    private static async Task<RpcResult> ReportBusyAsync(Task<RpcResult> attempt, Action<KvReply>? busy)
     {
         var result = await attempt;
-        if (result.Reply is { Status: KvStatus.Busy, Detail: { } reason })
-            busy?.Invoke(reason);
+        if (result.Reply is { Status: KvStatus.Busy } reply)
+            busy?.Invoke(reply);
         return result;
     }
 

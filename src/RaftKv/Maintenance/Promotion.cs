@@ -8,15 +8,14 @@ namespace RaftKv.Maintenance;
 /// Gives a learner its vote, and shows its progress until then. A large store takes minutes, so the Clerk's timeout
 /// only limits the time in which the learner does not advance.
 /// </summary>
-/// <remarks>The leader's answers say how far the learner is. So a new answer is progress.</remarks>
 internal sealed class Promotion(Clerk clerk, NodeId node, TextWriter progress)
 {
-    /// <summary>A leader that alternates between a few reasons shows no progress.</summary>
-    private const int RememberedReasons = 16;
+    /// <summary>A leader that alternates between a few answers shows no progress.</summary>
+    private const int RememberedAnswers = 16;
 
     private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(2);
 
-    private readonly Queue<string> _reasons = [];
+    private readonly Queue<(long? Figure, string? Text)> _answers = [];
     private long _reportedAt = clerk.Time.GetTimestamp();
     private long? _advancedAt;
 
@@ -38,7 +37,7 @@ internal sealed class Promotion(Clerk clerk, NodeId node, TextWriter progress)
         {
             try
             {
-                return await SettledChange.MakeAsync(clerk, change, Force, cancellationToken, NoteReason);
+                return await SettledChange.MakeAsync(clerk, change, Force, cancellationToken, NoteAnswer);
             }
             catch (KvRejectedException silent)
                 when (silent.Refusal?.Reason == KvReason.LearnerSilent && _advancedAt is not null)
@@ -64,19 +63,21 @@ internal sealed class Promotion(Clerk clerk, NodeId node, TextWriter progress)
         }
     }
 
-    private void NoteReason(string reason)
+    private void NoteAnswer(KvReply busy)
     {
-        if (_reasons.Contains(reason))
+        // A leader before 0.12.0 has the figure only in its text.
+        var answer = (busy.CatchUp, busy.CatchUp is null ? busy.Detail : null);
+        if (_answers.Contains(answer))
             return;
         var now = clerk.Time.GetTimestamp();
-        if (_reasons.Count > 0)
+        if (_answers.Count > 0)
             _advancedAt = now;
-        if (_reasons.Count == RememberedReasons)
-            _reasons.Dequeue();
-        _reasons.Enqueue(reason);
+        if (_answers.Count == RememberedAnswers)
+            _answers.Dequeue();
+        _answers.Enqueue(answer);
         if (clerk.Time.GetElapsedTime(_reportedAt, now) < _reportInterval)
             return;
         _reportedAt = now;
-        progress.WriteLine(reason);
+        progress.WriteLine(busy.Detail);
     }
 }

@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 
 namespace RaftKv.Maintenance;
 
@@ -12,7 +13,8 @@ internal static class SettledChange
     /// <returns>The members after the change.</returns>
     /// <exception cref="ClerkException">The change was not made, or not yet.</exception>
     public static async ValueTask<Configuration> MakeAsync(
-        Clerk clerk, MemberChange change, bool force, CancellationToken cancellationToken, Action<string>? busy = null)
+        Clerk clerk, MemberChange change, bool force, CancellationToken cancellationToken,
+        Action<KvReply>? busy = null)
     {
         try
         {

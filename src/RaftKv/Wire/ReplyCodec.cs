@@ -36,6 +36,8 @@ internal static class ReplyCodec
 
         if (reply.Server is { } server)
             message.Server = ToProtocol(server);
+        if (reply.CatchUp is { } catchUp)
+            message.CatchUp = catchUp;
 
         return message;
     }
@@ -61,6 +63,7 @@ internal static class ReplyCodec
         reply = new KvReply(result, parsed.HasLeaderAddress ? parsed.LeaderAddress : null, members)
         {
             Server = server,
+            CatchUp = parsed.HasCatchUp ? parsed.CatchUp : null,
         };
         return true;
     }

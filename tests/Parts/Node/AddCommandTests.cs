@@ -58,6 +58,22 @@ public sealed class AddCommandTests : IDisposable
         Assert.Equal(2, _members.Count);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_figure_of_the_leader_decides_on_progress_and_its_wording_does_not(bool advances)
+    {
+        RpcResult Busy() => RpcResult.Replied(
+            new KvReply(KvStatus.Busy, advances ? "wait" : $"wait, it is {_world.NowMs} ms")
+            {
+                CatchUp = advances ? _world.NowMs : 7,
+            });
+
+        var members = Promote(() => _world.NowMs < 100_000 ? Busy() : null, withinMs: 102_000);
+
+        Assert.Equal(advances, members is not null);
+    }
+
     [Fact]
     public void The_command_keeps_to_a_deadline_of_its_user()
     {

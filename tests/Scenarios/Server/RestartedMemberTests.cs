@@ -2,6 +2,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Platform;
+using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
@@ -106,6 +107,21 @@ public sealed class RestartedMemberTests
         Assert.Equal(ProposalStatus.Busy, early.Status);
         Assert.Matches(@"it has yet to load \d{3} kB", early.Reason);
         Assert.Equal(ProposalStatus.Applied, (await lab.PromoteAsync(learner)).Status);
+    });
+
+    [Fact]
+    public void A_client_that_waits_for_a_promotion_gets_the_figure_of_the_text_as_a_number() => Run(async lab =>
+    {
+        var (learner, hold) = await lab.BeginRestoreOfLearnerAsync();
+        var answers = new List<KvReply>();
+
+        var promoting = SettledChange.MakeAsync(
+            lab.Cluster.NewClerk(), new(MemberChangeKind.Promote, learner), force: false, default, answers.Add);
+        await lab.Rig.UntilAsync(() => answers.Count > 0, _timeout);
+        hold.Dispose();
+        await promoting;
+
+        Assert.Contains($"it has yet to load {answers[0].CatchUp} kB", answers[0].Detail);
     });
 
     [Fact]

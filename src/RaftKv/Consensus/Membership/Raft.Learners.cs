@@ -14,6 +14,13 @@ public sealed partial class Raft
     /// </summary>
     internal long UnappliedBytes { get; set; }
 
+    /// <summary>A number that changes while a learner advances; 0 if its promotion waits for something else.</summary>
+    internal long CatchUpOf(NodeId id) =>
+        Follower(id) is { } learner && ReasonToWait() is null
+        && !learner.HasCaughtUp(_now, _options.ElectionTimeout.Ticks)
+            ? DescribeCatchUp(learner).Figure
+            : 0;
+
     /// <summary>
     /// Lets this learner stand, because its newer log blocks a candidate that has an uncommitted promotion of it. That
     /// candidate needs this vote, and the other voters may be behind it, so nobody else could win. As a leader, the
@@ -55,21 +62,25 @@ public sealed partial class Raft
     }
 
     /// <summary>
-    /// Says how far a learner is. The text has no figure of this leader's log, because a client that waits for the
-    /// promotion takes each new text for progress.
+    /// Says how far a learner is, as a text and as its figure. The text has no figure of this leader's log, because a
+    /// client before 0.12.0 takes each new text for progress.
     /// </summary>
-    private string DescribeCatchUp(Progress learner)
+    private (string Text, long Figure) DescribeCatchUp(Progress learner)
     {
         var behind = $"{learner.Id.Name} has not caught up with the log yet";
         // Such a learner advances for ever without arriving, so its client must give up.
         if (learner.Snapshots.AreTooMany)
-            return $"{behind}: it needs snapshot after snapshot";
+            return ($"{behind}: it needs snapshot after snapshot", 0);
         if (learner is { State: ReplicationState.Snapshot, SnapshotProgress: { TotalBytes: > 0 } sent })
-            return $"{behind}: it has received {sent.Offset / Kilobyte} of {sent.TotalBytes / Kilobyte} kB";
+        {
+            var received = sent.Offset / Kilobyte;
+            return ($"{behind}: it has received {received} of {sent.TotalBytes / Kilobyte} kB", received);
+        }
+
         if (learner.UnappliedKilobytes > 0)
-            return $"{behind}: it has yet to load {learner.UnappliedKilobytes} kB";
+            return ($"{behind}: it has yet to load {learner.UnappliedKilobytes} kB", learner.UnappliedKilobytes);
         return learner.Match > LogIndex.Zero && learner.Match < CommitIndex
-            ? $"{behind}: it has the entries up to {learner.Match}"
-            : behind;
+            ? ($"{behind}: it has the entries up to {learner.Match}", learner.Match.Value)
+            : (behind, 0);
     }
 }

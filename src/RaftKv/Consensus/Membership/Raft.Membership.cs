@@ -70,7 +70,7 @@ public sealed partial class Raft
             return SilenceOfLostLearner(id) is { } silence
                 ? (ProposalStatus.Refused, $"{id.Name} has not answered for {Seconds(silence)}")
                 : hasCaughtUp ? (ProposalStatus.Busy, $"{id.Name} is not connected")
-                : (ProposalStatus.Busy, DescribeCatchUp(learner));
+                : (ProposalStatus.Busy, DescribeCatchUp(learner).Text);
         }
 
         return null;

@@ -142,6 +142,8 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
             var outcome = await replica.ChangeMembershipAsync(request.Changes, request.Force);
             if (outcome.Status == ProposalStatus.Refused && RefusalOfPromotion(raft, request.Changes) is { } silent)
                 return new KvReply(new KvResult(KvStatus.Rejected) { Refusal = silent });
+            if (outcome.Status == ProposalStatus.Busy && request.Changes is [{ Kind: MemberChangeKind.Promote } change])
+                return outcome.ToReply(new Referral(node, replica)) with { CatchUp = raft.CatchUpOf(change.Id) };
             if (outcome.Status != ProposalStatus.Applied)
                 return outcome.ToReply(new Referral(node, replica));
         }
