@@ -15,7 +15,7 @@ internal static class SeedChecks
     /// <summary>The size of each value that <see cref="Shrinking"/> writes and deletes.</summary>
     public const int BallastValueBytes = 16 * 1024;
 
-    private const string NotBuilt = "nobody has built the pair";
+    private const string NotBuilt = "not implemented";
     private const string NoLargeStore = "no follower can be spared, or the store is large, in alarm or short of heap";
 
     // Parts of features, which only checks tell apart.
