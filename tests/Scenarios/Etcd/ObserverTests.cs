@@ -55,6 +55,13 @@ public sealed class ObserverTests
         await member.CallAsync(new PutRequest { Key = Bytes("other") });
         await member.CallAsync(new CompactionRequest { Revision = member.Revision });
         var eventsAtRest = await CountEventsAsync(member.Rig);
+        // An observer that spins lets no time pass, so only its reads can end the test.
+        var turns = 0;
+        member.Server.Replica.Notices.LeaderTurnEnded += () =>
+        {
+            if (++turns == 1000)
+                member.Rig.World.Fail("an observer rests", "it reads again and again");
+        };
         observer.Resume();
         await member.Rig.SleepAsync(Rig.Moment);
         Assert.InRange(await CountEventsAsync(member.Rig), 0, 2 * eventsAtRest);
