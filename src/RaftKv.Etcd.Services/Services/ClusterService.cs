@@ -64,9 +64,10 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
     private async ValueTask<MemberListResponse> ListAsync(MemberListRequest request, Call call)
     {
         rules.RequireLogin(call);
-        var shown = request.Linearizable ? await CurrentAsync(call) : Configuration;
+        if (request.Linearizable)
+            await store.Reads.PassBarrierOrMoveAsync(call);
         return await AnswerAsync<MemberListResponse>(
-            shown, (response, header) => response.Header = header, response => response.Members);
+            Configuration, (response, header) => response.Header = header, response => response.Members);
     }
 
     /// <summary>A member begins as a learner. A client promotes it later, or its profile tells it to ask.</summary>
@@ -98,7 +99,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
             $"/etcdserverpb.Cluster/Member{name}", $"cluster/member/{name.ToLowerInvariant()}", parser,
             Method.ForAdministrators, async (request, call) =>
             {
-                await CurrentAsync(call);
+                await store.Reads.PassBarrierOrMoveAsync(call);
                 var change = toChange(request);
                 call.Action = $"{new MembershipRequest([change], WhenSettled: false)}"
                     + (change.Kind == MemberChangeKind.AddLearner ? $" at {change.Address}" : "");
@@ -129,20 +130,14 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
         catch (KvRejectedException refused) when (refused.Refusal is null && !force)
         {
             // Either another change was faster, or too few voters answer the leader.
-            if ((await CurrentAsync(call)).Find(change.Id) is null)
+            await store.Reads.PassBarrierAsync(call.Cancellation);
+            if (Configuration.Find(change.Id) is null)
                 throw Failures.MemberNotFound();
             Check(change, Configuration);
             throw change.Kind == MemberChangeKind.Promote
                 ? Failures.NotEnoughMembers()
                 : EtcdException.Of(GrpcStatus.Unavailable, "unhealthy cluster");
         }
-    }
-
-    /// <summary>Waits until this member knows every change that was complete when the call began.</summary>
-    private async ValueTask<Configuration> CurrentAsync(Call call)
-    {
-        await store.Reads.PassBarrierAsync(call.Cancellation);
-        return Configuration;
     }
 
     private async ValueTask<TResponse> AnswerAsync<TResponse>(

@@ -90,7 +90,12 @@ internal sealed class LocalReads(
     /// <summary>Passes a read barrier. A member that is not current sends the call elsewhere, if it may.</summary>
     /// <exception cref="EtcdException">There was no leader in time, or the client should go elsewhere.</exception>
     public Task PassBarrierAsync(Call call) =>
-        call.MayMove && !member.Mover.Serves ? HoldAndJoinAsync(call) : JoinBarrier(call.MayMove, call.Cancellation);
+        call.MayMove ? PassBarrierOrMoveAsync(call) : PassBarrierAsync(call.Cancellation);
+
+    /// <summary>Passes a read barrier for a call that has proposed nothing yet, so that any member would do.</summary>
+    /// <exception cref="EtcdException">There was no leader in time, or the client should go elsewhere.</exception>
+    public Task PassBarrierOrMoveAsync(Call call) =>
+        member.Mover.Serves ? JoinBarrier(mayMove: true, call.Cancellation) : HoldAndJoinAsync(call);
 
     /// <summary>Ends the reads that wait.</summary>
     public void Dispose()

@@ -159,7 +159,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     /// <summary>Makes a read of the users linearizable. etcd sends these reads through its log.</summary>
     private async ValueTask CatchUpAsync(Call call)
     {
-        await store.Reads.PassBarrierAsync(call.Cancellation);
+        await store.Reads.PassBarrierOrMoveAsync(call);
         await store.NextSliceAsync(store.Turns.Reads, call);
     }
 

@@ -63,6 +63,33 @@ public sealed class MemberConditionTests
     });
 
     [Fact]
+    public void A_member_whose_disk_hangs_is_stuck_under_a_leader_that_does_not_say_so() => Run(async lab =>
+    {
+        lab.HangDisk(lab.Sick);
+        for (var put = 0; put < 100; put++)
+            await lab.PutAsync("k");
+        var (replica, older) = (lab.Sick.Replica, new OlderLeader(lab.Leader));
+        var time = lab.Sick.Node.Time;
+
+        var report = await LabCluster.OnAsync(lab.Sick, async () =>
+        {
+            var comparison = new LeaderComparison(replica, replica.Raft, older, Now);
+            var condition = new ReplicaCondition(replica, replica.Raft, comparison, new(replica.Raft, older), Now);
+            for (var turn = 0; turn < 60; turn++)
+            {
+                await Task.Delay(TimeSpan.FromMilliseconds(100), time);
+                condition.TurnEnded(Now());
+            }
+
+            return condition.Report;
+        });
+
+        Assert.Equal(new(MemberCondition.Stuck, ConditionCause.DiskHangs), report);
+
+        long Now() => time.GetElapsedTime(0).Ticks;
+    });
+
+    [Fact]
     public void A_member_that_cannot_reach_its_leader_is_stuck() => Run(async lab =>
     {
         lab.Mute(lab.Sick);
@@ -171,5 +198,18 @@ public sealed class MemberConditionTests
         listener.Start();
         listener.RecordObservableInstruments();
         return measured;
+    }
+
+    /// <summary>Gives a leader's status as 0.11.0 does, without the conditions of its followers.</summary>
+    private sealed class OlderLeader(KvServer leader) : IOtherMembers
+    {
+        public Task<ServerStatus?> AskStatusAsync(NodeId server, TimeSpan timeout) => LabCluster.OnAsync(leader, () =>
+        {
+            var status = StatusOf(leader);
+            FollowerStatus[] followers = [.. status.Followers.Select(each => each with { Condition = default })];
+            return Task.FromResult<ServerStatus?>(status with { Followers = followers });
+        });
+
+        public bool HasRefusedConnection(NodeId member, TimeSpan within) => false;
     }
 }

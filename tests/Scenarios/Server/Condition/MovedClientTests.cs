@@ -42,6 +42,17 @@ public sealed class MovedClientTests
     });
 
     [Fact]
+    public void A_member_that_is_behind_sends_calls_about_members_and_users_elsewhere() => SickLab.Run(async lab =>
+    {
+        await lab.FallBehindAsync();
+
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, new MemberListRequest { Linearizable = true }));
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, new MemberRemoveRequest { ID = 1 }));
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, new AuthUserListRequest()));
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new MemberListRequest()));
+    });
+
+    [Fact]
     public void A_member_that_is_behind_refuses_only_what_needs_its_state() => SickLab.Run(async lab =>
     {
         await lab.FallBehindAsync();
