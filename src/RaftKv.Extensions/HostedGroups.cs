@@ -13,19 +13,37 @@ public sealed class HostedGroups<TResult>
 {
     private const string NotRunning = "the server does not run";
 
-    private static readonly TimeSpan _pauseWithoutLeader = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan _longestTimeout = TimeSpan.FromDays(30);
 
     private readonly GroupLeadership[] _leaderships;
     private readonly TaskCompletionSource _startEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile ExpectedServer? _expected;
+    private readonly RaftOptions _options;
+    private readonly Action _startNow;
+    private readonly Func<bool> _startsAlone;
     private volatile RunningNode? _node;
-    private volatile bool _startsAlone;
 
-    internal HostedGroups(int count) =>
+    /// <param name="count">The number of groups.</param>
+    /// <param name="options">The settings from which the timeouts follow.</param>
+    /// <param name="startNow">Asks the host to start the server before its turn.</param>
+    /// <param name="startsAlone">
+    /// Says whether the only member has begun to start. With <c>Start=Auto</c>, the host does not wait for it.
+    /// </param>
+    internal HostedGroups(int count, RaftOptions options, Action startNow, Func<bool> startsAlone)
+    {
         _leaderships = [.. Enumerable.Range(0, count).Select(_ => new GroupLeadership())];
+        _options = options;
+        _startNow = startNow;
+        _startsAlone = startsAlone;
+    }
 
     /// <summary>The number of groups. They are numbered from 0.</summary>
     public int Count => _leaderships.Length;
+
+    /// <summary>
+    /// How long a caller waits for the exact outcome after its timeout. The replica looks for overdue calls in each
+    /// heartbeat interval, but not while a state machine blocks the loop.
+    /// </summary>
+    private TimeSpan TimeForAnswer => _options.MemberCallTimeout;
 
     /// <summary>Submits a command at any server, with the default timeout.</summary>
     /// <inheritdoc cref="SubmitAsync(GroupId, ReadOnlyMemory{byte}, TimeSpan?, CancellationToken)"/>
@@ -64,7 +82,7 @@ public sealed class HostedGroups<TResult>
         {
             return await node.Machine
                 .RunAsync(_ => node.Replicas[number].SubmitOrCancelAsync(copy, left, cancellationToken))
-                .WaitAsync(left + _expected!.TimeForAnswer, cancellationToken).ConfigureAwait(false);
+                .WaitAsync(left + TimeForAnswer, cancellationToken).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
@@ -105,10 +123,15 @@ public sealed class HostedGroups<TResult>
         {
             while (true)
             {
+                var changed = _leaderships[number].Changed;
                 var read = await QueryAsync(group, query, deadline.Token).ConfigureAwait(false);
-                if (read.Outcome.Status != ReadStatus.NoLeader || _node?.Runs(number) != true)
+                var runs = _node is { IsStopped: false } && !_leaderships[number].HasEnded;
+                if (read.Outcome.Status != ReadStatus.NoLeader || !runs)
                     return read;
-                await Task.Delay(_pauseWithoutLeader, deadline.Token).ConfigureAwait(false);
+                // A leader with too many reads refuses in the same way, and no change follows that.
+                var pause = LeaderOf(group) is null ? Timeout.InfiniteTimeSpan : _options.HeartbeatInterval;
+                await changed.WaitAsync(pause, deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                deadline.Token.ThrowIfCancellationRequested();
             }
         }
         catch (OperationCanceledException) when (deadline.IsCancellationRequested)
@@ -135,7 +158,7 @@ public sealed class HostedGroups<TResult>
         cancellationToken.ThrowIfCancellationRequested();
         // The log keeps the bytes, and the caller may reuse its buffer.
         var copy = command.ToArray();
-        if (_startsAlone)
+        if (_startsAlone())
             await WaitForStartAsync(timeout: null, cancellationToken).ConfigureAwait(false);
         if (_node is not { IsStopped: false } node)
             return new(ProposalStatus.NotLeader, default, NodeId.None, NotRunning);
@@ -200,14 +223,6 @@ public sealed class HostedGroups<TResult>
             : gained.WaitAsync(cancellationToken);
     }
 
-    /// <summary>Lets calls wait for a server that the host will start.</summary>
-    /// <param name="defaultTimeout">The timeout of a call that names none.</param>
-    /// <param name="startNow">Asks the host to start the server before its turn.</param>
-    internal void Expect(TimeSpan defaultTimeout, Action startNow) => _expected = new(defaultTimeout, startNow);
-
-    /// <summary>Notes that the only member begins to start. With <c>Start=Auto</c>, the host does not wait.</summary>
-    internal void StartsAlone() => _startsAlone = true;
-
     /// <summary>Begins to use a node that has started. Call it on the node's loop.</summary>
     internal void Attach(LocalMachine machine, IReadOnlyList<Replica<TResult>> replicas)
     {
@@ -226,18 +241,16 @@ public sealed class HostedGroups<TResult>
     /// <returns>The rest of the timeout.</returns>
     private async ValueTask<TimeSpan> WaitForStartAsync(TimeSpan? timeout, CancellationToken cancellationToken)
     {
-        if (timeout <= TimeSpan.Zero || timeout > ExpectedServer.LongestTimeout)
+        if (timeout <= TimeSpan.Zero || timeout > _longestTimeout)
             throw new ArgumentOutOfRangeException(
                 nameof(timeout), timeout, "It must be positive, and 30 days at most.");
         cancellationToken.ThrowIfCancellationRequested();
-        if (_expected is not { } server)
-            return TimeSpan.Zero;
-        var whole = timeout ?? server.DefaultTimeout;
+        var whole = timeout ?? _options.CallTimeout;
         if (_startEnded.Task.IsCompleted)
             return whole;
 
         var since = Stopwatch.GetTimestamp();
-        server.StartNow();
+        _startNow();
         await _startEnded.Task.WaitAsync(whole, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
@@ -251,18 +264,5 @@ public sealed class HostedGroups<TResult>
     private sealed record RunningNode(LocalMachine Machine, IReadOnlyList<Replica<TResult>> Replicas)
     {
         public bool IsStopped => Machine.Platform.Loop.IsStopped;
-
-        public bool Runs(int group) => !IsStopped && !Replicas[group].IsStopped;
-    }
-
-    private sealed record ExpectedServer(TimeSpan DefaultTimeout, Action StartNow)
-    {
-        public static readonly TimeSpan LongestTimeout = TimeSpan.FromDays(30);
-
-        /// <summary>
-        /// After a timeout, the replica has a second and an election timeout for its exact outcome. Its own timer does
-        /// not fire while a state machine blocks the loop.
-        /// </summary>
-        public TimeSpan TimeForAnswer => DefaultTimeout / 10;
     }
 }

@@ -65,7 +65,8 @@ public static class ServerServices
         Func<IServiceProvider, GroupId, IStateMachine<TResult>> create, int groups = 1)
     {
         ArgumentNullException.ThrowIfNull(create);
-        return AddGroups(services, configuration, groups, (provider, group, _) => create(provider, group));
+        return AddGroups<TResult>(
+            services, configuration, groups, (provider, group, _) => new LoopMachine<TResult>(create(provider, group)));
     }
 
     /// <summary>Like <see cref="AddStateMachine"/>, but for a state machine that is slow or on a disk.</summary>
@@ -138,7 +139,7 @@ public static class ServerServices
 
     private static IServiceCollection AddGroups<TResult>(
         IServiceCollection services, IConfiguration configuration, int count,
-        Func<IServiceProvider, GroupId, NodePlatform, IStateMachine<TResult>> create)
+        Func<IServiceProvider, GroupId, NodePlatform, IReplicaMachine<TResult>> create)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1, "groups");
         ArgumentNullException.ThrowIfNull(configuration);
@@ -149,16 +150,14 @@ public static class ServerServices
 
         var section = new ServerSection(configuration);
         var name = NameOf(section);
-        var groups = new HostedGroups<TResult>(count);
-        services.AddSingleton(groups);
-        ServerRegistration.Add(services, key: groups, new(name, section), provider =>
+        var key = typeof(HostedGroups<TResult>);
+        var hostOf = ServerRegistration.Add(services, key, new(name, section), provider =>
         {
             var setup = ServerSetup.Read(section, new ServerContent(HasStore: false), provider);
             var machines = new GroupMachines<TResult>((group, platform) => create(provider, group, platform));
-            var role = new MachineRole<TResult>(setup, provider, name, groups, machines);
-            groups.Expect(setup.Server.Replica.Raft.CallTimeout, role.Need);
-            return role;
+            return new MachineRole<TResult>(setup, provider, name, count, machines);
         });
+        services.AddSingleton(provider => ((MachineRole<TResult>)hostOf(provider).Role).Groups);
         return services;
     }
 

@@ -46,8 +46,10 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
         var storage = new StorageOptions { SegmentBytes = 32 * 1024 };
         var stored = await Persister.OpenAsync(wrap?.Invoke(disk) ?? disk, storage, new("c", Self), options.FirstStart);
         Replica = await ReplicaStart.RunAsync(
-            $"{Self}", configure?.Invoke(options) ?? options, stored, rig.Platform, this, new TurnMemory(),
-            new ReplicaPeers((in Message message) => Sent.Add(message)));
+            $"{Self}", configure?.Invoke(options) ?? options, stored, rig.Platform, LoopMachineOf(this),
+            new TurnMemory(), new ReplicaPeers((in Message message) => Sent.Add(message)));
+
+        static LoopMachine<T> LoopMachineOf<T>(IStateMachine<T> machine) => new(machine);
     }
 
     /// <summary>Makes a life for this replica. Only the test shows it messages and entries.</summary>

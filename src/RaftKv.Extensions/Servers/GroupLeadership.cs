@@ -11,8 +11,12 @@ internal sealed class GroupLeadership
     private readonly Lock _gate = new();
     private TaskCompletionSource<CancellationToken> _gained = NewTerm();
     private (Term Term, CancellationTokenSource Lost)? _own;
+    private TaskCompletionSource _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Member? _leader;
-    private bool _hasEnded;
+    private volatile bool _hasEnded;
+
+    /// <summary>Whether the replica has stopped, or will never start.</summary>
+    public bool HasEnded => _hasEnded;
 
     public Member? Leader
     {
@@ -30,6 +34,16 @@ internal sealed class GroupLeadership
         {
             lock (_gate)
                 return _gained.Task;
+        }
+    }
+
+    /// <summary>Completes at the next change of the role, the term, the leader or the members, or at the end.</summary>
+    public Task Changed
+    {
+        get
+        {
+            lock (_gate)
+                return _changed.Task;
         }
     }
 
@@ -52,6 +66,7 @@ internal sealed class GroupLeadership
             _leader = null;
             LoseLead();
             _gained.TrySetCanceled();
+            _changed.TrySetResult();
         }
     }
 
@@ -65,6 +80,8 @@ internal sealed class GroupLeadership
             if (_hasEnded)
                 return;
             _leader = raft.Configuration.Find(raft.Leader);
+            _changed.SetResult();
+            _changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
             var leads = raft.Role == Role.Leader;
             if (!leads || _own?.Term != raft.Term)
                 LoseLead();

@@ -61,7 +61,7 @@ internal sealed partial class ServerRecovery(KvServerOptions server, NodePlatfor
         {
             try
             {
-                await recovery.AddAsync(group, machines.Create(group, platform));
+                await recovery.AddMachineAsync(group, machines.Create(group, platform));
             }
             finally
             {

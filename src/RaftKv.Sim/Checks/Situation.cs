@@ -205,6 +205,30 @@ internal enum Situation
 
     /// <summary>A founder that has lost its directory hears nobody, and founds again.</summary>
     FoundedAgain,
+
+    /// <summary>A follower gets the result of a command that it has passed to its leader.</summary>
+    CommandForwarded,
+
+    /// <summary>A leader steps down, because a majority cannot read one of its commands.</summary>
+    LeaderYieldsToOldBuilds,
+
+    /// <summary>An old build refuses a call, because it cannot get past a committed command.</summary>
+    HeldUpServerRefuses,
+
+    /// <summary>An old build that checks only formats stops before a stored command.</summary>
+    OldBuildStops,
+
+    /// <summary>Another old build applies such a command, and reports a fault.</summary>
+    OldBuildAppliesUnreadable,
+
+    /// <summary>A server starts from a snapshot that contains such a command, and still has the fault.</summary>
+    SuspectSnapshotRestored,
+
+    /// <summary>A leader with that fault hands over to a sound voter.</summary>
+    SuspectLeaderLeaves,
+
+    /// <summary>An asynchronous state machine applies several commands in one batch.</summary>
+    CommandsBatched,
 }
 
 /// <summary>The situations that one run has reached.</summary>

@@ -20,6 +20,7 @@ public static class Replica
         options.Validate();
         var recovered = await Persister.OpenAsync(platform.Disk, storage, identity, options.FirstStart);
         return await ReplicaStart.RunAsync(
-            $"{identity.Node}", options, recovered, platform, machine, new TurnMemory(), new(send), observer);
+            $"{identity.Node}", options, recovered, platform, new LoopMachine<TResult>(machine), new TurnMemory(),
+            new(send), observer);
     }
 }

@@ -5,9 +5,9 @@ using RaftKv.Server;
 namespace RaftKv.Startup;
 
 /// <summary>Creates and owns the state machines of a hosted node. Use it on the node's loop only.</summary>
-internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateMachine<TResult>> create)
+internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IReplicaMachine<TResult>> create)
 {
-    private readonly Queue<IStateMachine<TResult>> _created = [];
+    private readonly Queue<IReplicaMachine<TResult>> _created = [];
 
     // A start that fails and a host that stops may both wait for these.
     private readonly List<Task> _releases = [];
@@ -19,7 +19,7 @@ internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateM
     public Action<GroupId, IReplica>? Started { get; init; }
 
     /// <summary>Creates a machine in its initial state.</summary>
-    public IStateMachine<TResult> Create(GroupId group, NodePlatform platform)
+    public IReplicaMachine<TResult> Create(GroupId group, NodePlatform platform)
     {
         var machine = create(group, platform);
         _created.Enqueue(machine);
@@ -31,16 +31,8 @@ internal sealed class GroupMachines<TResult>(Func<GroupId, NodePlatform, IStateM
     {
         // All begin at once, so that a call which hangs keeps no other machine open.
         while (_created.TryDequeue(out var machine))
-            _releases.Add(ReleaseAsync(machine));
+            _releases.Add(machine.ReleaseAsync());
         foreach (var release in _releases.ToArray())
             await release;
-    }
-
-    private static async Task ReleaseAsync(IStateMachine<TResult> machine)
-    {
-        if (machine is AsyncMachine<TResult> asynchronous)
-            await asynchronous.ReleaseAsync();
-        else
-            await UserObjects.DisposeAsync(machine);
     }
 }

@@ -73,12 +73,8 @@ internal sealed class MachineNode<TResult> : IMemberNode
     {
         Publisher?.Dispose();
         await HandOverAsync();
-
-        var timeout = Options.Replica.Raft.ElectionTimeout;
-        var since = Node.Time.GetTimestamp();
-        while (_replicas.Exists(replica => replica.HasWaiting) && Node.Time.GetElapsedTime(since) < timeout)
-            await Task.Delay(timeout / 20, Node.Time);
-
+        foreach (var answered in _replicas.ConvertAll(replica => replica.WaitForCallersAsync()))
+            await answered;
         _replicas.ForEach(replica => replica.Dispose());
         await Node.Files.RecordStopAsync(Node.Health.LongestWait);
         Node.Dispose();
@@ -140,7 +136,8 @@ internal sealed class MachineNode<TResult> : IMemberNode
         {
             var group = new GroupId(number);
             var machine = machines.Create(group, Node.Platform);
-            var replica = await Node.StartGroupAsync(group, settings, machine, machines.Observer?.Invoke(group));
+            var replica = await Node.StartOwnedGroupAsync(
+                group, settings, machine, machines.Observer?.Invoke(group), createOwner: null);
             machines.Started?.Invoke(group, replica);
             _replicas.Add(replica);
             replica.Failed += options.Failed;

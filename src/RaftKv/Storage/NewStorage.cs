@@ -65,6 +65,9 @@ internal static class NewStorage
 
     private static bool IsWrittenAfterLog(string name) => name is IncarnationFile.Name or StopFile.Name;
 
+    private static bool DescribesData(string name) =>
+        name is LayoutFile.Name or FingerprintFile.Name || SuspectFile.GroupOf(name) is not null;
+
     private static async Task TakeBackAsync(IDisk disk)
     {
         try
@@ -82,7 +85,7 @@ internal static class NewStorage
     {
         var names = await disk.ListAsync();
         await TemporaryFiles.DeleteAsync(disk, names);
-        foreach (var name in names.Where(name => IsData(name) || IsWrittenAfterLog(name) || name is LayoutFile.Name))
+        foreach (var name in names.Where(name => IsData(name) || IsWrittenAfterLog(name) || DescribesData(name)))
             await disk.DeleteAsync(name);
         await disk.FlushDirectoryAsync();
     }

@@ -17,6 +17,7 @@ internal sealed class NodeStorage : IDisposable
 
     /// <summary>The names of the snapshots of each group that is not open.</summary>
     private readonly Dictionary<GroupId, List<string>> _snapshots;
+    private readonly Dictionary<GroupId, SuspectFile> _suspectFiles = [];
     private IOException? _failure;
     private bool _isMaintaining;
 
@@ -44,6 +45,9 @@ internal sealed class NodeStorage : IDisposable
 
     /// <summary>The promises of all groups for read leases.</summary>
     public required PromiseFile Promises { get; init; }
+
+    /// <summary>The node's own fingerprint.</summary>
+    public required FingerprintFile Fingerprint { get; init; }
 
     /// <summary>Whether the directory had the format of the first release when it was opened.</summary>
     public bool WasConverted { get; private set; }
@@ -125,8 +129,10 @@ internal sealed class NodeStorage : IDisposable
         var snapshots = new SnapshotStore(disk, Options, group.Log);
         await snapshots.RecoverAsync(_snapshots.GetValueOrDefault(id) ?? []);
         _snapshots.Remove(id);
+        var suspicion = SuspectFileOf(id);
+        await suspicion.ReadAsync(group.Log.Durable.Snapshot.Index);
         return new Recovered(
-            new Persister(this, group.Log, disk, snapshots),
+            new Persister(this, group.Log, disk, snapshots, suspicion),
             new RecoveredState(group.Log.Durable.HardState, group.Log.Durable.Snapshot, entries));
     }
 
@@ -159,6 +165,8 @@ internal sealed class NodeStorage : IDisposable
         await FlushAsync();
         _log.Remove(group.Log);
         await DeleteSnapshotsAsync(id);
+        await SuspectFileOf(id).DeleteAsync();
+        _suspectFiles.Remove(id);
     }
 
     /// <summary>Adds a write of a group to the next flush.</summary>
@@ -291,12 +299,26 @@ internal sealed class NodeStorage : IDisposable
         }
 
         await FirstReleaseStorage.DeleteSnapshotsAsync(open, names);
-        var storage = new NodeStorage(open, deletions, options, log, groups, snapshots) { Promises = promises };
+        var storage = new NodeStorage(open, deletions, options, log, groups, snapshots)
+        {
+            Promises = promises,
+            Fingerprint = await FingerprintFile.OpenAsync(open, names),
+        };
+        foreach (var name in names)
+        {
+            if (SuspectFile.GroupOf(name) is { } marked)
+                storage._suspectFiles[marked] = new SuspectFile(open, marked, exists: true);
+        }
+
         // A crash may have come between the deletion of a group and that of its snapshots.
         foreach (var deleted in snapshots.Keys.Where(id => !groups.ContainsKey(id)).Order().ToArray())
             await storage.DeleteSnapshotsAsync(deleted);
         return storage;
     }
+
+    private SuspectFile SuspectFileOf(GroupId group) => _suspectFiles.TryGetValue(group, out var file)
+        ? file
+        : _suspectFiles[group] = new SuspectFile(_disk, group, exists: false);
 
     private async Task DeleteSnapshotsAsync(GroupId group)
     {

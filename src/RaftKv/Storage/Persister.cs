@@ -8,7 +8,8 @@ namespace RaftKv.Storage;
 /// The durable state of one group: its entries and hard state in the node's log, and the snapshot that replaces the
 /// beginning of its log.
 /// </summary>
-internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, SnapshotStore snapshots) : IDisposable
+internal sealed class Persister(
+    NodeStorage node, GroupLog log, OpenDisk disk, SnapshotStore snapshots, SuspectFile suspicion) : IDisposable
 {
     private long _appendedToken;
     private bool _isAlone;
@@ -60,6 +61,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
 
     /// <inheritdoc cref="NodeStorage.Promises"/>
     public PromiseFile Promises => node.Promises;
+
+    /// <summary>Says whether the state is suspect. Each snapshot of such a state is marked.</summary>
+    public SuspectFile Suspicion => suspicion;
 
     /// <summary>The compacted entries that the group keeps for followers.</summary>
     public SpillStore Spill { get; } = new(node.Account.Limit(disk, DiskUse.Spill), log.Id, node.Options.Sizes);
@@ -123,7 +127,16 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <exception cref="DiskFullException">The node's disk has no room for it.</exception>
     public ValueTask<long?> SaveSnapshotAsync(
         SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, bool isOptional = false) =>
-        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, isOptional));
+        node.Watch(async () =>
+        {
+            if (suspicion.Entry > LogIndex.Zero)
+                await MarkAsync(id, suspicion.Entry);
+            return await snapshots.SaveAsync(id, cut, takeTurn, isChanges, isOptional);
+        });
+
+    /// <summary>Marks a snapshot as suspect because of an entry, before it becomes durable.</summary>
+    /// <exception cref="DiskFullException">The node's disk has no room for the mark.</exception>
+    public Task MarkAsync(SnapshotId id, LogIndex entry) => suspicion.MarkAsync(id.Index, entry, SnapshotInForce.Index);
 
     /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
     public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);

@@ -17,6 +17,8 @@ public sealed class OwnFilesTests
     [InlineData("values-1.tmp")]
     [InlineData("life.tmp")]
     [InlineData("log-stage")]
+    [InlineData("fingerprint")]
+    [InlineData("suspect-12.tmp")]
     public void A_name_of_any_release_is_the_nodes_own_but_a_copy_is_not(string name)
     {
         Assert.True(OwnFiles.Include(name));

@@ -1,4 +1,6 @@
 using RaftKv.Consensus;
+using RaftKv.Server;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
@@ -8,7 +10,7 @@ namespace RaftKv.Sim.Clients;
 /// The deployments of the <see cref="Tally"/>. In half of the seeds, each start draws the old or the new build, and the
 /// new one writes commands that the old one cannot read. That is the mistake which the manual warns of.
 /// </summary>
-internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuration)
+internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuration, Situations situations)
 {
     private const string Property = "a build applies no unreadable command silently";
 
@@ -42,10 +44,33 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
     public bool WritesNew(Build build) =>
         AreMixed && !build.StartedOld && !HaveFaultsEnded && _choose.Choose("new command of the tally", 4) == 3;
 
+    /// <summary>Counts the leaders that leave because of a command.</summary>
+    public void Watch(Replica<int> replica) => replica.Notices.Noticed += kind =>
+    {
+        if (kind == NoticeKind.EntryRefused)
+            situations.Reach(Situation.LeaderYieldsToOldBuilds);
+        if (kind == NoticeKind.Transferred && replica.Replay!.Fault is not null)
+            situations.Reach(Situation.SuspectLeaderLeaves);
+    };
+
+    /// <summary>Requires that a start from a suspect snapshot of the last start still has the fault.</summary>
+    public void RequireSameSuspicion(Replica<int> last, Replica<int> started)
+    {
+        var (snapshot, entry) = (started.Raft.Snapshot, last.Replay!.SuspectEntry);
+        var wasSuspect = entry > LogIndex.Zero && !last.State.IsRestoring;
+        if (!wasSuspect || entry > snapshot.Index || last.Raft.Snapshot != snapshot)
+            return;
+        situations.Reach(Situation.SuspectSnapshotRestored);
+        if (started.Replay!.Fault is null)
+            world.Fail(Property, $"a start from snapshot {snapshot} forgets that entry {entry} was refused");
+    }
+
     private void NoteApplied(Build build, LogIndex index)
     {
         if (build.IsOld && (build.ChecksOnlyFormat || !build.HasReportedFault()))
             world.Fail(Property, $"an old build applies entry {index}");
+        if (build.IsOld)
+            situations.Reach(Situation.OldBuildAppliesUnreadable);
         _hasCommittedNew = true;
     }
 

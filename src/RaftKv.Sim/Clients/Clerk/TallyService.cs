@@ -49,7 +49,7 @@ internal sealed class TallyService
     {
         var nodes = configuration.Nodes;
         _configuration = configuration;
-        _builds = new TallyBuilds(world, configuration);
+        _builds = new TallyBuilds(world, configuration, cluster.Situations);
         (_world, _cluster, _nodes, _checks, _hasData) = (world, cluster, nodes, new(nodes), new bool[nodes]);
         cluster.ServerStarted += Serve;
     }
@@ -178,11 +178,15 @@ internal sealed class TallyService
         };
         replica = slow is null
             ? await node.StartGroupAsync(_group, own, tally, checks)
-            : await node.StartGroupAsync(
-                _group, own with { MaxLogBytes = SlowLogBytes }, new AsyncMachine<int>(slow, platform), checks);
+            : await node.StartOwnedGroupAsync(
+                _group, own with { MaxLogBytes = SlowLogBytes }, new AsyncMachine<int>(slow, platform), checks,
+                createOwner: null);
         if (platform.Loop.IsStopped)
             return;
         _hasData[host] = true;
+        if (_running.TryGetValue(host, out var earlier))
+            _builds.RequireSameSuspicion(earlier.Replica, replica);
+        _builds.Watch(replica);
         var running = _running[host] = new Running(replica, build, State);
         build.HasReportedFault = () => replica.Replay!.Fault is not null;
         replica.Failed += OnFailed;
@@ -201,6 +205,7 @@ internal sealed class TallyService
             }
 
             // The operator follows the advice.
+            _cluster.Situations.Reach(Situation.OldBuildStops);
             checks.Stopped();
             try
             {
@@ -236,6 +241,7 @@ internal sealed class TallyService
     private async Task<ProposalOutcome<int>> AddAsync(Running running, long number, bool submits)
     {
         var command = Tally.Command(number, _builds.WritesNew(running.Build));
+        var isHeldUp = ((IReplica)running.Replica).CommandFaults.Any(fault => fault != running.Replica.Replay!.Fault);
         var outcome = await (submits
             ? running.Replica.SubmitAsync(command, _configuration.ElectionTimeout * TimeoutsOfSubmission)
             : running.Replica.ProposeAsync(command));
@@ -243,13 +249,20 @@ internal sealed class TallyService
             _refused.Add(number);
         if (outcome.Status == ProposalStatus.Applied && _committed[outcome.Result - 1] != number)
             _world.Fail(Property, $"command {number} gets the result of command {_committed[outcome.Result - 1]}");
+        if (submits && outcome.Status == ProposalStatus.Applied && running.Replica.Raft.Role != Role.Leader)
+            _cluster.Situations.Reach(Situation.CommandForwarded);
+        if (submits && isHeldUp && outcome.Status == ProposalStatus.NotApplied)
+            _cluster.Situations.Reach(Situation.HeldUpServerRefuses);
         return outcome;
     }
 
     private SlowMachine<int> CreateSlow(int host, TallyBuilds.Build build, NodePlatform platform)
     {
         var choose = _world.Decisions.Stream(Lanes.Cluster.MachineDelays);
-        _slow[host] = new(_slow.GetValueOrDefault(host), () => new Tally(_committed, build), platform, DrawDelay);
+        _slow[host] = new(_slow.GetValueOrDefault(host), () => new Tally(_committed, build), platform, DrawDelay)
+        {
+            BatchGrows = () => _cluster.Situations.Reach(Situation.CommandsBatched),
+        };
         return _slow[host];
 
         // The checks of a cluster at rest allow for no long call.

@@ -29,6 +29,9 @@ internal sealed class SlowMachine<TResult>(
 
     public IStateMachine<TResult> State { get; private set; } = last?.State ?? createEmpty();
 
+    /// <summary>Called for each command that is not the first of its batch.</summary>
+    public Action? BatchGrows { get; init; }
+
     public ulong StateHash => State.StateHash;
 
     public bool ChecksOnlyFormat => State.ChecksOnlyFormat;
@@ -101,6 +104,8 @@ internal sealed class SlowMachine<TResult>(
     {
         Require(index > _applied, $"entry {index} is applied to a state that has entry {_applied}");
         _applied = index;
+        if (_isInBatch)
+            BatchGrows?.Invoke();
         _isInBatch = true;
         return State.Apply(index, command);
     }

@@ -225,7 +225,8 @@ public sealed class KvServer : IDisposable
         KvServer? server = null;
         try
         {
-            await node.StartOwnedGroupAsync(group, replica, machine, observer?.Invoke(machine), Build);
+            await node.StartOwnedGroupAsync(
+                group, replica, new LoopMachine<KvResult>(machine), observer?.Invoke(machine), Build);
         }
         catch
         {
@@ -315,9 +316,7 @@ public sealed class KvServer : IDisposable
     {
         if (Replica.Raft.Role == Role.Leader)
             await Replica.TransferAsync();
-        var since = Node.Time.GetTimestamp();
-        while (Replica.HasWaiting && Node.Time.GetElapsedTime(since) < ElectionTimeout)
-            await Task.Delay(ElectionTimeout / 20, Node.Time);
+        await Replica.WaitForCallersAsync();
         if (_isAlone)
         {
             Replica.Dispose();

@@ -21,6 +21,7 @@ public static class AsyncGroups
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentNullException.ThrowIfNull(machine);
-        return node.StartGroupAsync(group, options, new AsyncMachine<TResult>(machine, node.Platform));
+        var adapter = new AsyncMachine<TResult>(machine, node.Platform);
+        return node.StartOwnedGroupAsync(group, options, adapter, observer: null, createOwner: null);
     }
 }

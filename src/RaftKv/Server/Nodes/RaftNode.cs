@@ -228,11 +228,11 @@ public sealed class RaftNode : IDisposable
     /// </exception>
     public Task<Replica<TResult>> StartGroupAsync<TResult>(
         GroupId group, ReplicaOptions options, IStateMachine<TResult> machine, ReplicaObserver? observer = null) =>
-        StartOwnedGroupAsync(group, options, machine, observer, createOwner: null);
+        StartOwnedGroupAsync(group, options, new LoopMachine<TResult>(machine), observer, createOwner: null);
 
-    /// <summary>Starts a group whose replica runs for an <see cref="IReplicaOwner"/>.</summary>
+    /// <summary>Starts a group. Its replica runs for an <see cref="IReplicaOwner"/>, or for a user's machine.</summary>
     internal async Task<Replica<TResult>> StartOwnedGroupAsync<TResult>(
-        GroupId group, ReplicaOptions options, IStateMachine<TResult> machine, ReplicaObserver? observer,
+        GroupId group, ReplicaOptions options, IReplicaMachine<TResult> machine, ReplicaObserver? observer,
         Func<Replica<TResult>, IReplicaOwner>? createOwner)
     {
         ObjectDisposedException.ThrowIf(_disposed, this);
@@ -249,8 +249,8 @@ public sealed class RaftNode : IDisposable
         var hasRun = storage.HasEntries(stored);
         if (founds && !hasRun)
             await _founding.RequireOneClusterAsync(storage, group, options);
-        if (!hasRun)
-            await Lives.KeepFingerprintAsync(storage, Find(GroupId.First));
+        if (!hasRun && options.FirstStart.Configuration?.Founding != Founding)
+            await _identity.KeepAsync();
         options = _budget.Fit(options, hasOwner: createOwner is not null);
         var recovered = await storage.OpenGroupAsync(stored, options.FirstStart);
         Replica<TResult>? replica = null;
@@ -315,11 +315,17 @@ public sealed class RaftNode : IDisposable
         var storage = await OpenStorageAsync(FirstStart.Refused);
         if (group == GroupId.First)
             await Lives.OutliveFirstGroupAsync();
-        else
-            await Lives.KeepFingerprintAsync(storage, Find(GroupId.First));
+        await _identity.KeepAsync();
         await storage.DeleteGroupAsync(stored);
-        if (_groups.Count == 0 && storage.Unopened.Count == 0)
-            await Lives.ForgetAsync();
+        if (_groups.Count > 0 || storage.Unopened.Count > 0)
+        {
+            // A full disk may have room for it only now.
+            await _identity.KeepAsync();
+            return;
+        }
+
+        await _identity.ForgetAsync();
+        await Lives.ForgetAsync();
     }
 
     /// <summary>The replicas whose data is on the disk, and which are not running.</summary>

@@ -60,7 +60,11 @@ public sealed class ClusterRecovery : IDisposable
     /// <param name="group">The group.</param>
     /// <param name="machine">The group's state machine in its initial state.</param>
     /// <exception cref="IOException">The disk fails or is damaged, or the node was never a member.</exception>
-    public async Task AddAsync<TResult>(GroupId group, IStateMachine<TResult> machine)
+    public Task AddAsync<TResult>(GroupId group, IStateMachine<TResult> machine) =>
+        AddMachineAsync(group, new LoopMachine<TResult>(machine));
+
+    /// <inheritdoc cref="AddAsync"/>
+    internal async Task AddMachineAsync<TResult>(GroupId group, IReplicaMachine<TResult> machine)
     {
         var stored = await _storage.OpenGroupAsync(group, FirstStart.Refused);
         var (persister, state) = stored;

@@ -11,12 +11,14 @@ internal static class StoredState
     /// Commands that the state machine cannot read are left out.
     /// </summary>
     /// <exception cref="InvalidDataException">The machine checks only formats, so a newer build is needed.</exception>
-    public static async Task ReplayAsync<TResult>(Recovered stored, IStateMachine<TResult> machine)
+    public static Task ReplayAsync<TResult>(Recovered stored, IStateMachine<TResult> machine) =>
+        ReplayAsync(stored, new LoopMachine<TResult>(machine));
+
+    /// <inheritdoc cref="ReplayAsync{TResult}(Recovered, IStateMachine{TResult})"/>
+    public static async Task ReplayAsync<TResult>(Recovered stored, IReplicaMachine<TResult> machine)
     {
         var (persister, state) = stored;
-        var asynchronous = machine as AsyncMachine<TResult>;
-        if (asynchronous is not null)
-            await asynchronous.ClearAsync();
+        await machine.ClearAsync();
         if (state.Snapshot != SnapshotId.None)
         {
             var restore = new ReplicaRestore(machine.BeginRestore());
@@ -25,23 +27,13 @@ internal static class StoredState
         }
 
         foreach (var entry in CommandsAmong(state.Entries.Where(entry => entry.Index > state.Snapshot.Index), machine))
-        {
-            if (asynchronous is null)
-            {
-                machine.Apply(entry.Index, entry.Data);
-                continue;
-            }
-
-            var batch = new CommandBatch<TResult>();
-            batch.Add(entry);
-            await asynchronous.ApplyAsync(batch);
-        }
+            await machine.ApplyAsync(entry);
     }
 
     /// <summary>Applies the commands among some entries, except those that the state machine cannot read.</summary>
     public static void Apply<TResult>(IEnumerable<LogEntry> entries, IStateMachine<TResult> machine)
     {
-        foreach (var entry in CommandsAmong(entries, machine))
+        foreach (var entry in CommandsAmong(entries, new LoopMachine<TResult>(machine)))
             machine.Apply(entry.Index, entry.Data);
     }
 
@@ -63,10 +55,10 @@ internal static class StoredState
     }
 
     private static IEnumerable<LogEntry> CommandsAmong<TResult>(
-        IEnumerable<LogEntry> entries, IStateMachine<TResult> machine) =>
+        IEnumerable<LogEntry> entries, IReplicaMachine<TResult> machine) =>
         entries.Where(entry => entry.Kind == EntryKind.Command && IsReadable(entry, machine));
 
-    private static bool IsReadable<TResult>(LogEntry entry, IStateMachine<TResult> machine)
+    private static bool IsReadable<TResult>(LogEntry entry, IReplicaMachine<TResult> machine)
     {
         var problem = machine.WhyUnreadable(entry.Data);
         if (problem is not null && machine.ChecksOnlyFormat)

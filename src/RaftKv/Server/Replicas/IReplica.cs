@@ -58,6 +58,9 @@ internal interface IReplica : IDisposable
     /// <summary>The faults that commands cause which this build cannot read.</summary>
     IEnumerable<string> CommandFaults { get; }
 
+    /// <summary>Whether the state contains a command that a build has applied although it refused it.</summary>
+    bool IsSuspect { get; }
+
     /// <inheritdoc cref="DroppedEntries.Warning"/>
     string? CommandWarning { get; }
 

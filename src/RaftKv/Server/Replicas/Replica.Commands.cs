@@ -15,6 +15,8 @@ public sealed partial class Replica<TResult>
 
     IEnumerable<string> IReplica.CommandFaults => ((string?[])[Replay?.Fault, _dropped?.Fault]).OfType<string>();
 
+    bool IReplica.IsSuspect => Replay?.Fault is not null;
+
     string? IReplica.CommandWarning => _dropped?.Warning;
 
     /// <summary>
@@ -103,6 +105,9 @@ public sealed partial class Replica<TResult>
                 break;
             case DroppedEntry report:
                 _dropped.Receive(from, report);
+                break;
+            case SuspectSnapshot warning:
+                _suspectTransfers!.Receive(warning);
                 break;
         }
     }

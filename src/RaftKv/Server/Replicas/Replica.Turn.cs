@@ -66,7 +66,7 @@ public sealed partial class Replica<TResult>
         SnapshotInstalled?.Invoke();
         _observer?.Restored(snapshot);
         Notices.SnapshotRestored(snapshot);
-        Replay?.Restored();
+        Replay?.Restored(snapshot);
         _pending.Skipped(snapshot.Index);
         Submissions.Restored(snapshot);
         _pendingReads.Applied(Applied);
@@ -94,6 +94,8 @@ public sealed partial class Replica<TResult>
                 _pending.Deposed();
             if (!_raft.ExpectsLeader)
                 _pendingReads.LeaderLost(_raft.CommitIndex);
+            if (_dropped is { IsHeldUpForGood: true })
+                _pendingReads.EndAfter(_raft.CommitIndex, new(ReadStatus.Busy, _raft.Leader));
             if (!_raft.AwaitsLeader)
                 NextLeader.Release();
             if (!Snapshots.PacesCommands)
@@ -116,6 +118,7 @@ public sealed partial class Replica<TResult>
                 _inbox.WakeAt(Math.Min(deadlineOfCore, Math.Min(_commitNotice.Deadline, Condition.Deadline)));
                 Spill.TurnEnded();
                 Notices.TurnEnded();
+                _suspectTransfers?.TurnEnded();
                 if (Assertions.AreOn)
                     CallerAssertions.Check(this, _pendingReads);
             }

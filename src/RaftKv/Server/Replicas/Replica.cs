@@ -17,6 +17,15 @@ namespace RaftKv.Server;
 /// </remarks>
 public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 {
+    /// <summary>The approximate memory of a caller that waits for its result.</summary>
+    private const int CallerBytes = 512;
+
+    /// <summary>So many callers do not count, because a machine that keeps up may have them, too.</summary>
+    private const int UsualCallers = 1_000;
+
+    private static readonly ProposalOutcome<TResult> _machineBehind = new(
+        ProposalStatus.Busy, default, NodeId.None, "the log grows faster than the state machine applies it");
+
     private static readonly ProposalOutcome<TResult> _logTooLong = new(
         ProposalStatus.Busy, default, NodeId.None, "the log grows faster than snapshots are saved");
 
@@ -27,7 +36,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     private readonly ReplicaOptions _options;
     private readonly NodePlatform _platform;
-    private readonly IStateMachine<TResult> _machine;
+    private readonly IReplicaMachine<TResult> _machine;
     private readonly Persister _persister;
     private readonly ReplicaObserver? _observer;
     private readonly ReplicaPeers _peers;
@@ -45,12 +54,13 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly CommitStall _stall;
     private readonly CommandPlacer<TResult> _placer;
     private readonly DroppedEntries? _dropped;
+    private readonly SuspectTransfers? _suspectTransfers;
     private bool _stopped;
     private string? _fault;
 
     internal Replica(
-        string name, ReplicaOptions options, NodePlatform platform, IStateMachine<TResult> machine, Persister persister,
-        RecoveredState recovered, TurnMemory memory, ReplicaPeers peers, ReplicaObserver? observer,
+        string name, ReplicaOptions options, NodePlatform platform, IReplicaMachine<TResult> machine,
+        Persister persister, RecoveredState recovered, TurnMemory memory, ReplicaPeers peers, ReplicaObserver? observer,
         Func<Replica<TResult>, IReplicaOwner>? createOwner)
     {
         (_options, _platform, _machine, _persister, _observer) = (options, platform, machine, persister, observer);
@@ -64,10 +74,17 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _monitor = new TurnMonitor(platform, options.Raft, logger);
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _monitor, peers, observer);
+        if (createOwner is null)
+        {
+            _dropped = new(this, _raft, peers, Notices, Now);
+            Replay = new(machine, _raft.LastIndex, persister.Suspicion, Notices);
+            _suspectTransfers = new(this, _raft, persister, peers, platform.Time);
+        }
+
         var space = new SnapshotSpace(this, persister, () => machine.StateBytes);
         Spill = new(this, _raft, persister.Spill, options, Notices);
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, recovered.Snapshot, Now);
-        SnapshotTransfers = new(this, _raft, persister, options, peers, space);
+        SnapshotTransfers = new(this, _raft, persister, options, peers, space, _suspectTransfers);
         Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
@@ -78,21 +95,14 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Condition = new(this, _raft, new(this, _raft, peers.Others, Now), new(_raft, peers.Others), Now);
         _inbox = new(platform, memory, Now, RunTurn);
         _placer = new(this, _raft, peers);
-        Submissions = new(this, _raft, peers, _placer, platform.Time);
-        if (createOwner is null)
-        {
-            _dropped = new(this, _raft, peers, Notices, Now);
-            Replay = new(machine, _raft.LastIndex, Notices);
-        }
-
+        Submissions = new(this, _raft, peers, _placer, _dropped, platform.Time);
         Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer, options.SnapshotEveryEntries)
         {
             Applied = recovered.Snapshot.Index,
         };
         _persister.MoveWanted = Storage.PlanMove;
         // The owner's parts use the replica, so it comes last.
-        Owner = createOwner?.Invoke(this) ?? Async ?? IReplicaOwner.None;
-        Async?.BatchEnded = _inbox.ScheduleTurn;
+        Owner = createOwner?.Invoke(this) ?? machine.Owner;
         space.Loaded();
         persister.Account.Add(Disk);
         _inbox.WakeAt(_raft.NextDeadline);
@@ -170,6 +180,10 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         : WaitsForSnapshot ? _logTooLong
         : _raft.Role == Role.Leader && Disk.IsLogFull ? _diskFull : null;
 
+    /// <summary>Whether unapplied commands and their callers fill the memory of the leader's log.</summary>
+    private bool IsMachineBehind => Applied < _raft.CommitIndex && _machine.RunsOffLoop && _raft.Role == Role.Leader
+        && Snapshots.LogBytes + (CallerBytes * Math.Max(0L, _pending.Count - UsualCallers)) >= _options.MaxLogBytes;
+
     private bool PacesProposals => Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
 
     /// <summary>A full snapshot paces commands instead of refusing them, as long as their queue has room.</summary>
@@ -227,6 +241,11 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     /// <returns>The answer. There is none without a leader, or if too many reads are waiting.</returns>
     public Task<(ReadOutcome Outcome, TResult? Answer)> QueryAsync(ReadOnlyMemory<byte> query) =>
         QueryOrCancelAsync(query, CancellationToken.None);
+
+    /// <summary>Queries the state machine. An asynchronous one gets the token, and skips a cancelled query.</summary>
+    internal Task<(ReadOutcome Outcome, TResult? Answer)> QueryOrCancelAsync(
+        ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        _machine.QueryAsync(this, query, cancellationToken);
 
     /// <summary>
     /// Completes when the state machine can be queried for a linearizable read. Query it at once, on the loop.
@@ -287,6 +306,15 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotRequest request) => Snapshots.ReadForClientAsync(request);
 
+    /// <summary>Gives the callers of proposals up to an election timeout for their outcomes, before a stop.</summary>
+    internal async Task WaitForCallersAsync()
+    {
+        var timeout = _options.Raft.ElectionTimeout;
+        var deadline = Now() + timeout.Ticks;
+        while (HasWaiting && Now() < deadline)
+            await Task.Delay(timeout / 20, _platform.Time);
+    }
+
     /// <summary>Stops the replica. Waiting callers get <see cref="ProposalStatus.Unknown"/>.</summary>
     public void Dispose()
     {
@@ -294,7 +322,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             return;
         _stopped = true;
         Background.Stop();
-        Async?.Close();
+        _machine.Close();
         CountLogMemory(0);
         _inbox.Dispose();
         _persister.Account.Remove(Disk);

@@ -6,12 +6,10 @@ namespace RaftKv.Server;
 
 /// <summary>Applies the committed entries of a replica to its state machine, and answers those who wait.</summary>
 internal sealed class ReplicaApplier<TResult>(
-    Replica<TResult> replica, Raft raft, IStateMachine<TResult> machine, ReplicaInbox inbox, TurnMonitor monitor,
-    ReplicaPeers peers, ReplicaObserver? observer, long snapshotEveryEntries)
+    Replica<TResult> replica, Raft raft, IReplicaMachine<TResult> machine, ReplicaInbox inbox, TurnMonitor monitor,
+    ReplicaPeers peers, ReplicaObserver? observer, long snapshotEveryEntries) : ICommandFeed
 {
     private readonly StateHashes _hashes = new(raft.Options.Sizes);
-    private readonly IAppliesInSlices<TResult>? _slices = machine as IAppliesInSlices<TResult>;
-    private readonly AsyncMachine<TResult>? _async = machine as AsyncMachine<TResult>;
     private bool _waitsForBudget;
     private bool _isSnapshotDue;
 
@@ -48,7 +46,7 @@ internal sealed class ReplicaApplier<TResult>(
                 break;
             var wasBegun = replica.State.Stage == StateStage.Applying;
             if (!wasBegun)
-                Prepare(entry);
+                replica.Replay?.Admit(entry);
             if (Share is { HasBudget: false } || !TryApply(entry, out var result))
             {
                 ContinueLater();
@@ -64,7 +62,7 @@ internal sealed class ReplicaApplier<TResult>(
             monitor.Measure(TurnWork.Entry, entry.Index.Value, entry.Data.Length);
             _isSnapshotDue |= replica.Snapshots.CountApplied(entry);
             // Within a batch, the state is ahead of this entry.
-            if (_async is { IsApplying: true })
+            if (machine.IsApplying)
                 continue;
             if (_isSnapshotDue && replica.Snapshots.TryTake(entry))
                 monitor.Measure(TurnWork.Cut, entry.Index.Value);
@@ -82,24 +80,16 @@ internal sealed class ReplicaApplier<TResult>(
         return !replica.IsStopped;
     }
 
-    /// <summary>Checks an entry. An asynchronous machine gets it in a batch with the commands that follow.</summary>
-    private void Prepare(LogEntry entry)
+    public LogEntry? NextInBatch(LogIndex last)
     {
-        replica.Replay?.Admit(entry);
-        if (_async is null || entry.Kind != EntryKind.Command)
-            return;
-        var batch = new CommandBatch<TResult>();
-        batch.Add(entry);
-        while (!batch.IsFull && entry.Index < raft.CommitIndex && !NeedsStateAfter(entry.Index))
-        {
-            entry = raft.Log[entry.Index.Next];
-            if (entry.Kind != EntryKind.Command || replica.Replay?.IsReadable(entry) == false || !MayApply(entry))
-                break;
-            batch.Add(entry);
-        }
-
-        _async.Begin(batch);
+        if (last >= raft.CommitIndex || NeedsStateAfter(last))
+            return null;
+        var next = raft.Log[last.Next];
+        var isReady = next.Kind == EntryKind.Command && replica.Replay?.IsReadable(next) != false && MayApply(next);
+        return isReady ? next : null;
     }
+
+    public void BatchEnded() => inbox.ScheduleTurn();
 
     /// <summary>All replicas take their hashes, and usually their snapshots, after the same entries.</summary>
     private bool NeedsStateAfter(LogIndex index) =>
@@ -109,7 +99,7 @@ internal sealed class ReplicaApplier<TResult>(
     private void ContinueLater()
     {
         // The end of a batch asks for a turn itself.
-        if (_async is not null)
+        if (machine.RunsOffLoop)
             return;
         if (Share is not { HasBudget: false })
         {
@@ -132,16 +122,16 @@ internal sealed class ReplicaApplier<TResult>(
     /// <returns>Whether the entry is applied in full.</returns>
     private bool TryApply(in LogEntry entry, out TResult? result)
     {
-        if (entry.Kind != EntryKind.Command || _slices is null)
+        if (entry.Kind != EntryKind.Command)
         {
-            result = entry.Kind == EntryKind.Command ? machine.Apply(entry.Index, entry.Data) : default;
+            result = default;
             return true;
         }
 
         if (replica.State.Stage != StateStage.Applying)
             replica.State.Enter(StateStage.Applying);
-        var isApplied = _slices.TryApply(entry.Index, entry.Data, out result);
-        if (!_slices.IsApplying)
+        var isApplied = machine.TryApply(entry, this, out result);
+        if (!machine.IsApplying)
             replica.State.Enter(StateStage.Consistent);
         return isApplied;
     }

@@ -10,18 +10,18 @@ internal static class ReplicaStart
     /// <summary>Restores the state machine from the group's data and starts to participate.</summary>
     /// <exception cref="IOException">The disk cannot be read or is damaged.</exception>
     public static async Task<Replica<TResult>> RunAsync<TResult>(
-        string name, ReplicaOptions options, Recovered recovered, NodePlatform platform, IStateMachine<TResult> machine,
-        TurnMemory memory, ReplicaPeers peers, ReplicaObserver? observer = null,
+        string name, ReplicaOptions options, Recovered recovered, NodePlatform platform,
+        IReplicaMachine<TResult> machine, TurnMemory memory, ReplicaPeers peers, ReplicaObserver? observer = null,
         Func<Replica<TResult>, IReplicaOwner>? createOwner = null)
     {
         var (persister, state) = recovered;
-        var asynchronous = machine as AsyncMachine<TResult>;
         try
         {
             if (options.RequireOwnData is { } requireOwnData)
                 await requireOwnData(recovered);
-            if (asynchronous is not null)
-                await asynchronous.ClearAsync();
+            if (persister.Suspicion.Entry == LogIndex.Zero)
+                await persister.Suspicion.DeleteAsync();
+            await machine.ClearAsync();
             if (state.Snapshot != SnapshotId.None)
             {
                 var restore = new ReplicaRestore(machine.BeginRestore());
@@ -42,9 +42,8 @@ internal static class ReplicaStart
         catch
         {
             persister.Dispose();
-            asynchronous?.Close();
-            if (asynchronous is not null)
-                await asynchronous.WaitForCallsAsync();
+            machine.Close();
+            await machine.Owner.WaitForCallsAsync();
             throw;
         }
     }

@@ -73,15 +73,8 @@ internal sealed class PromiseFile
             _stored = promise;
         var content = new byte[sizeof(long)];
         BinaryPrimitives.WriteInt64LittleEndian(content, promise.Ticks);
-        try
-        {
-            await _file.WriteAsync(_disk, content);
+        // The node works without it: reads take a round, or the next start waits longer.
+        if (await _file.TryWriteAsync(_disk, content))
             _stored = promise;
-        }
-        catch (IOException failure) when (DiskFullException.IsCauseOf(failure))
-        {
-            // The node works without it: reads take a round, or the next start waits longer.
-            await _file.DiscardUnfinishedAsync(_disk);
-        }
     }
 }

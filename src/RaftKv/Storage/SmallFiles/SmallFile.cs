@@ -59,8 +59,30 @@ internal sealed class SmallFile(string name, byte[] magic, FormatVersions versio
         await disk.FlushDirectoryAsync();
     }
 
+    /// <summary>Like <see cref="WriteAsync"/>, but returns false if the disk is full.</summary>
+    public async Task<bool> TryWriteAsync(IDisk disk, byte[] content)
+    {
+        try
+        {
+            await WriteAsync(disk, content);
+            return true;
+        }
+        catch (IOException failure) when (DiskFullException.IsCauseOf(failure))
+        {
+            await DiscardUnfinishedAsync(disk);
+            return false;
+        }
+    }
+
+    /// <summary>Deletes the file durably.</summary>
+    public async Task DiscardAsync(IDisk disk)
+    {
+        await disk.DeleteAsync(name);
+        await disk.FlushDirectoryAsync();
+    }
+
     /// <summary>Deletes what a write has left on a full disk.</summary>
-    public async Task DiscardUnfinishedAsync(IDisk disk)
+    private async Task DiscardUnfinishedAsync(IDisk disk)
     {
         try
         {

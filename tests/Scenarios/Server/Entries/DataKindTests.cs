@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Rigs;
+using RaftKv.Server;
 using RaftKv.Sim.Clients;
 using RaftKv.Startup;
 using RaftKv.Storage;
@@ -74,7 +75,8 @@ public sealed class DataKindTests
         };
 
         var refusal = await Assert.ThrowsAsync<MissingStorageException>(() => MachineNode<string?>.StartAsync(
-            options, new((_, _) => new TextTable()), rig.Platform with { Disk = lab.DiskOf(2) }));
+            options, new((_, _) => new LoopMachine<string?>(new TextTable())),
+            rig.Platform with { Disk = lab.DiskOf(2) }));
 
         Assert.Contains($"{lab.AddressOf(1)} runs a key-value store", refusal.Message, StringComparison.Ordinal);
     });

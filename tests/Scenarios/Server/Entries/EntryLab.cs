@@ -194,7 +194,7 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
         if (entry is Entry.MachineHost or Entry.AsyncMachineHost)
         {
             var machines = new GroupMachines<string?>((_, _) => entry == Entry.MachineHost
-                ? new TextTable()
+                ? new LoopMachine<string?>(new TextTable())
                 : new AsyncMachine<string?>(NewAsyncMachine(platform), platform));
             var hosted = Hosted[options.Replica.Raft.Id.Value] = await MachineNode<string?>.StartAsync(
                 HostOptionsOf(options) with { MachineGroups = 1 }, machines, platform);

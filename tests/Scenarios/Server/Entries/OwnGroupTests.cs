@@ -81,6 +81,8 @@ public sealed class OwnGroupTests
     [InlineData(1, 2, true)]
     [InlineData(1, 2, false)]
     [InlineData(1, 0, true)]
+    [InlineData(1, 0, false)]
+    [InlineData(0, 1, false)]
     public void A_node_keeps_its_fingerprint_when_it_restarts_without_its_oldest_group(
         int oldest, int younger, bool deletes) => Rig.Run(async rig =>
         {
@@ -105,6 +107,67 @@ public sealed class OwnGroupTests
             Assert.Equal(ProposalStatus.Applied, (await again.SubmitAsync(_command)).Status);
             Assert.Equal(ProposalStatus.Applied, (await other.SubmitAsync(_command)).Status);
         });
+
+    [Theory]
+    [InlineData(1, 0, false)]
+    [InlineData(1, 0, true)]
+    [InlineData(0, 1, true)]
+    [InlineData(1, 2, true)]
+    public void A_node_keeps_its_fingerprint_when_its_oldest_group_goes_before_the_younger_has_had_a_leader(
+        int oldest, int younger, bool restartsFirst) => Rig.Run(async rig =>
+        {
+            var node = NewNode(rig, 1);
+            await StartAsync(node, oldest, Founds(1, 2, 3));
+            await StartAsync(node, younger, Founds(1, 2));
+            var fingerprint = node.Founding;
+            if (restartsFirst)
+                node = Restart(rig, node);
+
+            await node.DeleteGroupAsync(new GroupId(oldest));
+
+            node = Restart(rig, node);
+            await StartAsync(node, younger, FirstStart.Refused);
+            Assert.Equal(fingerprint, node.Founding);
+        });
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void A_node_that_joins_only_a_younger_group_takes_the_fingerprint_of_its_cluster(int younger) =>
+        Rig.Run(async rig =>
+        {
+            var founder = NewNode(rig, 1);
+            await StartAsync(founder, 1, Founds(1, 3));
+            var leader = await StartAsync(founder, younger, Founds(1));
+            var node = NewNode(rig, 2);
+            await StartAsync(node, younger, FirstStart.Joins);
+            await WriteAsync(rig, leader);
+
+            await leader.ChangeMembershipAsync([new(MemberChangeKind.AddLearner, new NodeId(2), AddressOf(2))]);
+            await rig.SleepAsync(TimeSpan.FromSeconds(2));
+
+            Assert.Equal(founder.Founding, node.Founding);
+            node = Restart(rig, node);
+            await WriteAsync(rig, leader, await StartAsync(node, younger, FirstStart.Refused));
+            Assert.Equal(founder.Founding, node.Founding);
+        });
+
+    [Fact]
+    public void A_node_without_groups_forgets_its_fingerprint() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        await StartAsync(node, 1, Founds(1, 2));
+        await StartAsync(node, 2, Founds(1));
+        await node.DeleteGroupAsync(new GroupId(1));
+        await node.DeleteGroupAsync(new GroupId(2));
+        node = Restart(rig, node);
+
+        await StartAsync(node, 3, Founds(1, 3));
+
+        node = Restart(rig, node);
+        await StartAsync(node, 3, FirstStart.Refused);
+        Assert.Equal(Founds(1, 3).Configuration!.Founding, node.Founding);
+    });
 
     [Fact]
     public void An_exception_of_a_service_fails_its_call_and_names_a_bad_request() => Rig.Run(async rig =>
@@ -297,6 +360,12 @@ public sealed class OwnGroupTests
     private static RaftNode NewNode(Rig rig, int id) => new(
         new() { ClusterId = SimCluster.ClusterId, Id = new NodeId(id), Address = AddressOf(id), Storage = _storage },
         rig.Platform with { Disk = DiskOf(rig, $"n{id}") });
+
+    private static RaftNode Restart(Rig rig, RaftNode node)
+    {
+        node.Dispose();
+        return NewNode(rig, node.Options.Id.Value);
+    }
 
     private static ReplicaOptions OptionsOf(RaftNode node, FirstStart firstStart) =>
         new() { Raft = new() { Id = node.Options.Id }, FirstStart = firstStart };

@@ -36,6 +36,9 @@ internal sealed class BuildLab(Rig rig, int count = 3)
         await rig.SleepAsync(Long);
     }
 
+    public Subdirectory DiskOf(int id) => new(rig.Platform.Disk, $"n{id}", () => Task.CompletedTask);
+
+    /// <summary>Starts a founder, or a node with a higher id that waits to be added.</summary>
     public async Task<Running> StartAsync(int id, GatedText? machine = null)
     {
         var node = new RaftNode(
@@ -47,13 +50,13 @@ internal sealed class BuildLab(Rig rig, int count = 3)
                 Storage = new() { SegmentBytes = 256 * 1024 },
                 Versions = ProtocolVersions.Supported with { Newest = Protocol(id) },
             },
-            rig.Platform with { Disk = new Subdirectory(rig.Platform.Disk, $"n{id}", () => Task.CompletedTask) });
+            rig.Platform with { Disk = DiskOf(id) });
         var founders = Enumerable.Range(1, count)
             .Select(each => new Member(new(each), $"host:{each}", MemberRole.Voter));
         var options = new ReplicaOptions
         {
             Raft = new() { Id = new NodeId(id) },
-            FirstStart = FirstStart.Founds(new Configuration(founders)),
+            FirstStart = id > count ? FirstStart.Joins : FirstStart.Founds(new Configuration(founders)),
         };
         machine ??= new GatedText();
         var replica = await node.StartGroupAsync(GroupId.First, Configure(options), machine);

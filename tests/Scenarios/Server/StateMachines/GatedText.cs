@@ -23,6 +23,9 @@ internal sealed class GatedText : IAsyncStateMachine<string>
 
     public bool ChecksOnlyFormat { get; init; }
 
+    /// <summary>Whether this build refuses a snapshot that contains <see cref="Unreadable"/>.</summary>
+    public bool ChecksSnapshots { get; init; }
+
     /// <summary>How often <see cref="WhyUnreadable"/> was called.</summary>
     public int Checks { get; private set; }
 
@@ -101,7 +104,10 @@ internal sealed class GatedText : IAsyncStateMachine<string>
     {
         await PassAsync("restore", cancellationToken);
         using var reader = new StreamReader(snapshot);
-        Text = await reader.ReadToEndAsync(cancellationToken);
+        var text = await reader.ReadToEndAsync(cancellationToken);
+        if (ChecksSnapshots && text.Contains(Unreadable!, StringComparison.Ordinal))
+            throw new InvalidDataException(Reason);
+        Text = text;
     }
 
     private static string Decode(ReadOnlyMemory<byte> bytes) =>

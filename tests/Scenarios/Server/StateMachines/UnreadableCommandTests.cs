@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Rigs;
 using RaftKv.Server;
+using RaftKv.Sim.Cluster;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server.StateMachines;
@@ -73,6 +74,98 @@ public sealed class UnreadableCommandTests
 
         Assert.Equal(term, lab.Leader.Replica.Raft.Term);
         Assert.Contains(lab[3].Status.Faults, NamesReason);
+    });
+
+    [Fact]
+    public void A_server_that_is_held_up_refuses_its_calls_and_applies_none_later() => Rig.Run(async rig =>
+    {
+        var lab = new BuildLab(rig);
+        await lab.FoundAsync(id => id < 3 ? new GatedText() : OldBuild());
+        await lab[1].SubmitAsync("new");
+        await rig.SleepAsync(BuildLab.Long);
+
+        var outcome = await lab[3].SubmitAsync("a");
+        var read = lab[3].Replica.QueryAsync(default);
+        await rig.SleepAsync(BuildLab.Long);
+
+        Assert.Equal(ProposalStatus.NotApplied, outcome.Status);
+        Assert.True(NamesReason(outcome.Reason!));
+        Assert.True(read.IsCompleted);
+        Assert.Equal(ReadStatus.Busy, (await read).Outcome.Status);
+        Assert.Equal("newb", (await lab[1].SubmitAsync("b")).Result);
+    });
+
+    [Fact]
+    public void A_call_that_the_leader_has_placed_behind_the_command_ends_as_unknown() => Rig.Run(async rig =>
+    {
+        var lab = new BuildLab(rig);
+        await lab.FoundAsync(id => id < 3 ? new GatedText() : OldBuild());
+
+        _ = lab[1].ProposeAsync("new");
+        var outcome = await lab[3].SubmitAsync("a");
+
+        Assert.Equal(ProposalStatus.Unknown, outcome.Status);
+        Assert.True(NamesReason(outcome.Reason!));
+        Assert.Equal("newab", (await lab[1].SubmitAsync("b")).Result);
+    });
+
+    [Fact]
+    public void A_call_outlasts_a_command_that_may_still_be_replaced() => Rig.Run(async rig =>
+    {
+        var lab = new BuildLab(rig);
+        await lab.FoundAsync(id => id == 1 ? new GatedText() : OldBuild());
+        await lab.StopAsync(2);
+        _ = lab[1].ProposeAsync("new");
+        await rig.SleepAsync(BuildLab.Long);
+
+        var call = lab[3].SubmitAsync("a", timeout: 10 * BuildLab.Long);
+        await lab.StartAsync(2, OldBuild());
+
+        Assert.Equal("a", (await call).Result);
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_snapshot_takes_an_old_build_past_the_command_unless_its_restore_refuses(bool refuses) =>
+        Rig.Run(async rig =>
+        {
+            var lab = new BuildLab(rig) { Configure = SuspectStateTests.WithFrequentSnapshots };
+            var old = new GatedText { Unreadable = "new", ChecksSnapshots = refuses };
+            await lab.FoundAsync(id => id < 3 ? new GatedText() : old);
+            await lab[1].SubmitAsync("new");
+
+            await SuspectStateTests.WritePastSnapshotAsync(rig, lab[1]);
+
+            Assert.Equal(refuses, lab[3].Replica.IsStopped);
+            Assert.Equal(refuses, lab[3].Status.Faults.Any(NamesReason));
+            if (refuses)
+            {
+                await lab.StopAsync(3);
+                await lab.StartAsync(3);
+                await rig.SleepAsync(BuildLab.Long);
+            }
+
+            Assert.Equal(lab[1].Machine.Text + "a", (await lab[3].SubmitAsync("a")).Result);
+        });
+
+    [Fact]
+    public void A_recovery_by_a_build_that_checks_only_formats_is_refused_and_loses_nothing() => Rig.Run(async rig =>
+    {
+        var lab = new BuildLab(rig, count: 1);
+        await (await lab.StartAsync(1)).SubmitAsync("new");
+        await lab.StopAsync(1);
+        var self = new Member(new NodeId(1), "host:1", MemberRole.Voter);
+
+        using (var recovery = await ClusterRecovery.OpenAsync(
+            SimCluster.ClusterId, self, new(), lab.DiskOf(1), rig.Platform.Entropy))
+        {
+            var refusal = await Assert.ThrowsAsync<InvalidDataException>(
+                () => recovery.AddAsync(GroupId.First, new FormatOnly()));
+            Assert.Contains("Start that build again", refusal.Message, StringComparison.Ordinal);
+        }
+
+        Assert.Equal("newa", (await (await lab.StartAsync(1)).SubmitAsync("a")).Result);
     });
 
     [Fact]
@@ -160,5 +253,20 @@ public sealed class UnreadableCommandTests
         var old = await lab.StartAsync(3, OldBuild(checksOnlyFormat));
         await rig.SleepAsync(BuildLab.Long);
         return (lab, old);
+    }
+
+    private sealed class FormatOnly : IStateMachine<string>
+    {
+        public bool ChecksOnlyFormat => true;
+
+        public string? WhyUnreadable(ReadOnlyMemory<byte> command) => GatedText.Reason;
+
+        public string Apply(LogIndex index, ReadOnlyMemory<byte> command) => "";
+
+        public string Query(ReadOnlyMemory<byte> query) => "";
+
+        public ISnapshotCut Cut() => SmallState.Cut(Array.Empty<byte>());
+
+        public ISnapshotRestore BeginRestore() => SmallState.Restore(_ => { });
     }
 }

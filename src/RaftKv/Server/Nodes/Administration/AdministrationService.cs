@@ -46,7 +46,7 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         var isRestricted = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest;
         var refusal = isRestricted ? reply.RefusalOfName ?? RefusalOf(group, reply) : null;
         var isBackup = request is SnapshotRequest { IsBackup: true };
-        if (refusal is null && isBackup && replica.Owner.Difference is { } difference)
+        if (refusal is null && isBackup && WhySuspect(replica, request) is { } difference)
         {
             // After this kind of rejection, a client asks the next server.
             reply.Reject($"A backup of this server would have a suspect state: {difference}.");
@@ -98,6 +98,12 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         SnapshotRequest snapshot => await ReadSnapshotAsync(replica, snapshot),
         _ => new KvReply(KvStatus.Rejected, "unknown request"),
     };
+
+    /// <summary>A suspect server leads only if no sound one can. Its backup is then better than none.</summary>
+    private static string? WhySuspect(IReplica replica, AdministrationRequest request) =>
+        replica.IsSuspect && replica.Raft.Role != Role.Leader && request is SnapshotRequest { IsFirst: true }
+            ? "it contains a command that a build has refused"
+            : replica.Owner.Difference;
 
     /// <summary>A withdrawn replica passes no read barrier, and gets no further entries.</summary>
     private static bool CanNeverServe(IReplica replica, SnapshotRequest request) => replica.Raft.IsWithdrawn
@@ -265,6 +271,7 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
             Condition = replica.Condition.Report.Condition,
             ConditionRemarks = [.. ConditionsOf(node, replica)],
             Hashes = replica.StateHashes,
+            IsSuspect = replica.IsSuspect,
             HasLostFiles = raft.IsWithdrawn,
             Incarnation = node.Incarnation,
             Groups = node.GroupCount > 1 ? (node.GroupCount, node.LedGroupCount) : default,

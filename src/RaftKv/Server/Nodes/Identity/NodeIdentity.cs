@@ -16,8 +16,11 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     private ulong _adopted;
     private bool _hasUnreadData;
 
-    // The fingerprint that only the file still says, because the group that gave it may be deleted; 0: none.
+    // The fingerprint that a file says, because the group that gave it may be deleted or start late; 0: none.
     private ulong _kept;
+
+    // A store with shards has none, because all its groups have the same founders.
+    private FingerprintFile? _file;
 
     /// <summary>The fingerprint in the node's data; 0 if it has none, or has not read it yet.</summary>
     public ulong Stored => _stored != 0 ? _stored : _stored = FindInReplicas();
@@ -35,8 +38,10 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     public async Task OpenedAsync(NodeStorage storage, IncarnationFile life, bool hasShards)
     {
         _hasUnreadData = storage.Unopened.Any(storage.HasEntries);
-        var hasOnlyOtherGroups = _hasUnreadData && !hasShards && !storage.HasEntries(GroupId.First);
-        _kept = life.HasOutlivedFirstGroup || hasOnlyOtherGroups ? life.Founding : 0;
+        _file = hasShards ? null : storage.Fingerprint;
+        if (!_hasUnreadData)
+            await ForgetAsync();
+        _kept = _file is { Value: not 0 } ? _file.Value : life.HasOutlivedFirstGroup ? life.Founding : 0;
         if (life.Founding == 0 || storage.Unopened.Count < 2 || !storage.HasEntries(GroupId.First))
             return;
         try
@@ -68,7 +73,26 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
     }
 
     /// <summary>Notes that a replica has started.</summary>
-    public void Started(IReplica replica) => _hasUnreadData &= replica.Raft.Log.LastIndex == LogIndex.Zero;
+    public void Started(IReplica replica)
+    {
+        _hasUnreadData &= replica.Raft.Log.LastIndex == LogIndex.Zero;
+        // A group that joins learns its founding late. A leader shows that the other nodes accept this fingerprint.
+        replica.Notices.Changed += () =>
+        {
+            if (replica.Raft.Leader != NodeId.None && replica.Raft.Configuration.Founding is not 0 and var founding
+                && founding != Stored)
+                replica.Background.Run(_ => KeepAsync());
+        };
+    }
+
+    /// <summary>
+    /// Stores the fingerprint before the node adds a group that may have another one, or deletes a group. The next
+    /// start then does not depend on which groups it finds, or on their order.
+    /// </summary>
+    public Task KeepAsync() => _file is null || Stored == 0 ? Task.CompletedTask : _file.StoreAsync(Stored);
+
+    /// <summary>Deletes the stored fingerprint of a node that has no data any more.</summary>
+    public Task ForgetAsync() => _file?.StoreAsync(0) ?? Task.CompletedTask;
 
     /// <summary>
     /// Whether the node may handle a message of a server. The connection has compared the server's fingerprint with
@@ -99,5 +123,5 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
 
     /// <summary>A recovery gives all groups a new fingerprint, which replaces any earlier one.</summary>
     private ulong FingerprintFrom(Configuration group) =>
-        _kept != 0 && !group.IsRestored ? _kept : group.Founding;
+        group.IsRestored ? group.Founding : _kept != 0 ? _kept : _adopted != 0 ? _adopted : group.Founding;
 }

@@ -18,7 +18,6 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
     // The content of the file, until the first group takes it over.
     private IncarnationFile _stored;
     private IReplica? _firstReplica;
-    private Task _keeping = Task.CompletedTask;
 
     /// <summary>The part that belongs to the first group, until that has stopped and closed.</summary>
     public ClusterIncarnation? OfFirstGroup { get; private set; }
@@ -70,37 +69,6 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
             return;
         _stored = IncarnationFile.WithoutFirstGroup(founding, _stored.IncarnationOf(founding));
         await _stored.WriteAsync(platform.Disk);
-    }
-
-    /// <summary>
-    /// Stores the fingerprint before a group is added or deleted, unless the first group has it. Groups with other
-    /// founders have other fingerprints, so the next start must not depend on which group it finds.
-    /// </summary>
-    public async Task KeepFingerprintAsync(NodeStorage storage, IReplica? first)
-    {
-        var founding = identity.Stored;
-        if (!IsKept || options.NodesReturn || founding == 0)
-            return;
-        if (first?.Raft.Configuration.Founding is { } ofFirstGroup)
-        {
-            // The first group is younger than the node. Once it has agreed on an id, it needs no origin any more.
-            if (ofFirstGroup != 0 && ofFirstGroup != founding && Id != 0 && !_stored.HasOutlivedFirstGroup)
-                _keeping = KeepAsync(IncarnationFile.WithoutFirstGroup(founding, Id));
-        }
-        else if (!storage.HasEntries(GroupId.First) && _stored.Founding != founding)
-        {
-            _keeping = KeepAsync(new IncarnationFile(founding, Incarnation: 0, ClusterIncarnation.UsualOrigin));
-        }
-
-        await _keeping;
-
-        async Task KeepAsync(IncarnationFile content)
-        {
-            _stored = content;
-            if (OfFirstGroup is { } running)
-                await running.SavedAsync();
-            await content.WriteAsync(platform.Disk);
-        }
     }
 
     /// <summary>Ends the fingerprint and the incarnation of a node whose last group was deleted.</summary>

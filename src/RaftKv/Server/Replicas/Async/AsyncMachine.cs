@@ -7,11 +7,12 @@ namespace RaftKv.Server;
 /// Lets a replica run an <see cref="IAsyncStateMachine{TResult}"/>. The state counts as applied in part until the
 /// replica has taken all results of a batch, so the log is the queue of commands. Cuts and restores queue behind it.
 /// </summary>
-internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesInSlices<TResult>, IReplicaOwner
+internal sealed class AsyncMachine<TResult> : IReplicaMachine<TResult>, IReplicaOwner
 {
     private readonly IAsyncStateMachine<TResult> _machine;
     private readonly MachineCalls _calls;
     private readonly TimeProvider _time;
+    private readonly AsyncQueries<TResult> _queries;
     private (CommandBatch<TResult> Batch, Task Ended)? _running;
     private AsyncCut? _cut;
     private AsyncRestore? _restore;
@@ -21,13 +22,14 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
         _machine = machine;
         _time = platform.Time;
         _calls = new MachineCalls(platform);
-        Queries = new AsyncQueries<TResult>(machine, _calls);
+        _queries = new AsyncQueries<TResult>(machine, _calls);
     }
 
-    public AsyncQueries<TResult> Queries { get; }
+    public bool CanCutChanges => false;
 
-    /// <summary>Called when a batch has ended, so that the replica fetches its results.</summary>
-    public Action BatchEnded { get; set; } = static () => { };
+    public bool RunsOffLoop => true;
+
+    public IReplicaOwner Owner => this;
 
     /// <summary>The size after the last change. The machine itself may be in the middle of the next one.</summary>
     public long StateBytes { get; private set; }
@@ -60,22 +62,17 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
         return true;
     });
 
-    /// <summary>Applies the first commands of a batch, or all. The batch then has their results.</summary>
-    public Task ApplyAsync(CommandBatch<TResult> batch) =>
-        ChangeAsync(() => batch.ApplyAsync(_machine, _time, _calls.Stopping));
-
-    /// <summary>Begins a batch. <see cref="TryApply"/> then returns its results in their order.</summary>
-    public void Begin(CommandBatch<TResult> batch)
+    public Task ApplyAsync(LogEntry command)
     {
-        var ended = ApplyAsync(batch);
-        _running = (batch, ended);
-        if (!ended.IsCompleted)
-            ended.GetAwaiter().OnCompleted(BatchEnded);
+        var batch = new CommandBatch<TResult>();
+        batch.Add(command);
+        return RunAsync(batch);
     }
 
-    public bool TryApply(LogIndex index, ReadOnlyMemory<byte> command, out TResult result)
+    /// <summary>The first command begins a batch. Later calls return its results in their order.</summary>
+    public bool TryApply(in LogEntry command, ICommandFeed feed, out TResult result)
     {
-        var (batch, ended) = _running ?? throw new InvalidOperationException($"No batch has entry {index}.");
+        var (batch, ended) = _running ??= Begin(command, feed);
         if (!ended.IsCompleted)
         {
             result = default!;
@@ -89,12 +86,11 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
         return true;
     }
 
-    TResult IStateMachine<TResult>.Apply(LogIndex index, ReadOnlyMemory<byte> command) =>
-        throw new NotSupportedException("Use ApplyAsync or TryApply.");
+    public Task<(ReadOutcome Outcome, TResult? Answer)> QueryAsync(
+        Replica<TResult> replica, ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        _queries.AskAsync(replica, query, cancellationToken);
 
-    TResult IStateMachine<TResult>.Query(ReadOnlyMemory<byte> query) => throw new NotSupportedException("Use Queries.");
-
-    public ISnapshotCut Cut() => _cut = AsyncCut.Begin(_machine, _calls);
+    public ISnapshotCut Cut(bool isChanges = false) => _cut = AsyncCut.Begin(_machine, _calls);
 
     public ISnapshotRestore BeginRestore()
     {
@@ -107,7 +103,6 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
         }));
     }
 
-    /// <summary>Cancels the running call, and lets no other one begin.</summary>
     public void Close()
     {
         _calls.Close();
@@ -117,7 +112,6 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
 
     public Task WaitForCallsAsync() => _calls.EnqueueAsync(() => Task.FromResult(true));
 
-    /// <summary>Ends the calls, and then disposes the user's machine if it can be disposed.</summary>
     public Task ReleaseAsync()
     {
         Close();
@@ -127,6 +121,22 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
             return true;
         }));
     }
+
+    private (CommandBatch<TResult> Batch, Task Ended) Begin(LogEntry command, ICommandFeed feed)
+    {
+        var batch = new CommandBatch<TResult>();
+        batch.Add(command);
+        while (!batch.IsFull && feed.NextInBatch(command.Index) is { } next)
+            batch.Add(command = next);
+        var ended = RunAsync(batch);
+        if (!ended.IsCompleted)
+            ended.GetAwaiter().OnCompleted(feed.BatchEnded);
+        return (batch, ended);
+    }
+
+    /// <summary>Applies the first commands of a batch, or all. The batch then has their results.</summary>
+    private Task<bool> RunAsync(CommandBatch<TResult> batch) =>
+        ChangeAsync(() => batch.ApplyAsync(_machine, _time, _calls.Stopping));
 
     private async Task<T> ChangeAsync<T>(Func<ValueTask<T>> change)
     {

@@ -68,7 +68,10 @@ internal sealed class PendingReads
     /// Answers "no leader" to the callers that need entries after the commit index. Without a leader, the replica may
     /// never get those.
     /// </summary>
-    public void LeaderLost(LogIndex committed)
+    public void LeaderLost(LogIndex committed) => EndAfter(committed, new(ReadStatus.NoLeader, NodeId.None));
+
+    /// <summary>Gives an outcome to the callers that need entries after the commit index.</summary>
+    public void EndAfter(LogIndex committed, ReadOutcome outcome)
     {
         if (_highestIndex <= committed)
             return;
@@ -77,7 +80,7 @@ internal sealed class PendingReads
         _waiting.Clear();
         _waiting.EnqueueRange(reads.Where(read => read.Priority.Index <= committed));
         foreach (var (completion, _) in reads.Where(read => read.Priority.Index > committed))
-            completion.SetResult(new(ReadStatus.NoLeader, NodeId.None));
+            completion.SetResult(outcome);
     }
 
     /// <summary>Answers "no leader" to all remaining callers, because the replica stops.</summary>

@@ -33,6 +33,9 @@ internal sealed class ReplicaNotices(
     /// <summary>Raised at the end of a turn in which this leader has left committed entries unapplied.</summary>
     public event Action? LeaderHasUnapplied;
 
+    /// <summary>Raised for each notice of the core that is no refusal. For checks.</summary>
+    public event Action<NoticeKind>? Noticed;
+
     /// <summary>How often this server has tried to hand over because it applied too slowly.</summary>
     public int SlowHandOvers { get; private set; }
 
@@ -49,6 +52,7 @@ internal sealed class ReplicaNotices(
             return;
         }
 
+        Noticed?.Invoke(notice.Kind);
         Moments.Reach(notice.Kind switch
         {
             NoticeKind.LeaderGone => Moment.LeaderGone,
@@ -131,6 +135,9 @@ internal sealed class ReplicaNotices(
 
     public void AppliedUnreadable(string fault) =>
         ReplicaLog.Noticed(logger, LogLevel.Error, name, $"is suspect: {fault}");
+
+    public void LeavesAsSuspect(NodeId successor) => ReplicaLog.Noticed(
+        logger, LogLevel.Warning, name, $"hands the leadership to {successor}: its own state is suspect");
 
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);

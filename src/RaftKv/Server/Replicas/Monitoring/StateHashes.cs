@@ -13,7 +13,7 @@ internal sealed class StateHashes(Sizes sizes)
     public IEnumerable<StateHash> Latest => _hashes;
 
     /// <summary>Remembers the hash at regular indexes.</summary>
-    public void Applied<TResult>(LogIndex index, IStateMachine<TResult> machine)
+    public void Applied<TResult>(LogIndex index, IReplicaMachine<TResult> machine)
     {
         if (index.Value % sizes.EntriesBetweenHashes != 0 || machine.StateHash is not (not 0 and var hash))
             return;

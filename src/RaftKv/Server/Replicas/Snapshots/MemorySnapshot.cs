@@ -15,7 +15,7 @@ namespace RaftKv.Server;
 /// </remarks>
 [SuppressMessage("Design", "CA1001", Justification = "An abandoned cut holds nothing while the state stands still.")]
 internal sealed class MemorySnapshot<TResult>(
-    IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, int chunkBytes)
+    IReplicaLoop replica, Raft raft, IReplicaMachine<TResult> machine, int chunkBytes)
 {
     private readonly ArrayBufferWriter<byte> _step = new();
 

@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 /// its memory. The work runs on the loop between turns, and its results become inputs of the core.
 /// </summary>
 internal sealed class ReplicaSnapshots<TResult>(
-    IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister, ReplicaOptions options,
+    IReplicaLoop replica, Raft raft, IReplicaMachine<TResult> machine, Persister persister, ReplicaOptions options,
     ReplicaNotices notices, LogSpill spill, SnapshotSpace space, SnapshotId recovered, Func<long> now)
 {
     /// <summary>
@@ -333,7 +333,7 @@ internal sealed class ReplicaSnapshots<TResult>(
             // Any other cut lets the state machine forget its changes.
             if (optional is null)
                 baseOfChanges = SnapshotId.None;
-            var state = optional ?? (isChanges ? machine.CutChanges() : machine.Cut());
+            var state = optional ?? machine.Cut(isChanges);
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;

@@ -9,7 +9,7 @@ namespace RaftKv.Server;
 /// replica through the stages of a restore, see <see cref="StateStage"/>.
 /// </summary>
 internal sealed class SnapshotInstaller<TResult>(
-    IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister,
+    IReplicaLoop replica, Raft raft, IReplicaMachine<TResult> machine, Persister persister,
     ReplicaSnapshots<TResult> snapshots)
 {
     private ReplicaRestore? _restore;

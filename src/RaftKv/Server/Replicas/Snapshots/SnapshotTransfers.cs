@@ -7,7 +7,7 @@ namespace RaftKv.Server;
 /// <summary>Reads the chunks of snapshots for followers, and stores those of the leader in order.</summary>
 internal sealed class SnapshotTransfers(
     IReplicaLoop replica, Raft raft, Persister persister, ReplicaOptions options, ReplicaPeers peers,
-    SnapshotSpace space)
+    SnapshotSpace space, SuspectTransfers? suspect)
 {
     /// <summary>The part of the log's memory that a window may use, because its chunks replace entries.</summary>
     private const int PartOfLog = 8;
@@ -63,6 +63,8 @@ internal sealed class SnapshotTransfers(
     {
         var chunk = await persister.ReadSnapshotAsync(read.Snapshot, read.Offset, read.To);
         var install = new InstallSnapshot(chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data);
+        if (suspect is not null)
+            await suspect.BeforeSendingAsync(read, chunk.Snapshot);
         if (!replica.IsStopped)
             replica.Enqueue(Input.SnapshotReadInWindow(read, install, peers.TakesWindow(read.To) ? WindowBytes : 0));
     }
@@ -76,6 +78,8 @@ internal sealed class SnapshotTransfers(
                 var chunk = message.InstallSnapshot;
                 if (replica.IsStopped || replica.State.IsRestoring)
                     return;
+                if (suspect is not null)
+                    await suspect.BeforeStoringAsync(message.Term, chunk);
                 var (nextOffset, complete) = await persister.StoreChunkAsync(
                     chunk.Snapshot, chunk.Offset, chunk.TotalBytes, chunk.Data, KeptBytes);
                 if (nextOffset > 0)

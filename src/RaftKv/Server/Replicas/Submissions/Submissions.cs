@@ -14,8 +14,8 @@ namespace RaftKv.Server;
 /// entry, and the outcome is exact. The end of a call runs its caller, which may submit again or stop the replica.
 /// </remarks>
 internal sealed class Submissions<TResult>(
-    Replica<TResult> replica, Raft raft, ReplicaPeers peers, CommandPlacer<TResult> placer, TimeProvider time)
-    : IDisposable
+    Replica<TResult> replica, Raft raft, ReplicaPeers peers, CommandPlacer<TResult> placer, DroppedEntries? dropped,
+    TimeProvider time) : IDisposable
 {
     /// <summary>Waiting calls may take this much memory even if the log gets very little.</summary>
     private const long LeastLimitBytes = 1 << 20;
@@ -37,6 +37,10 @@ internal sealed class Submissions<TResult>(
     private (NodeId Leader, Term Term) _leaving;
 
     public int Count => _unsent.Count + _offered.Count + _placed.Count;
+
+    /// <summary>A follower that is held up would not see the entry, so its commands wait for the next leader.</summary>
+    private bool MayOffer =>
+        raft.HasLeaderAndData && (raft.Leader, raft.Term) != _leaving && dropped is not { IsHeldUp: true };
 
     public Task<ProposalOutcome<TResult>> SubmitAsync(
         ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellation)
@@ -66,7 +70,9 @@ internal sealed class Submissions<TResult>(
                 End(_unsent.Dequeue(), ProposalStatus.NotLeader, NoLeaderInTime);
             else if (raft.IsWithdrawn || (raft.IsRemoved && raft.Role != Role.Leader))
                 End(_unsent.Dequeue(), ProposalStatus.NotLeader, "this server is no longer a member");
-            else if (!raft.HasLeaderAndData || (raft.Leader, raft.Term) == _leaving || !TryOffer(call))
+            else if (dropped is { IsHeldUpForGood: true })
+                End(_unsent.Dequeue(), ProposalStatus.NotApplied, dropped.Fault);
+            else if (!MayOffer || !TryOffer(call))
                 return;
         }
     }
@@ -175,6 +181,8 @@ internal sealed class Submissions<TResult>(
         _bytesOnLink = 0;
         EndOffered(call => call.IsOver(now), "the leader has not answered in time");
         EndPlaced((_, _, call) => call.IsOver(now), ProposalStatus.Unknown, "the entry was not applied here in time");
+        if (dropped is { IsHeldUpForGood: true, Fault: { } fault })
+            EndPlaced((index, _, _) => index > raft.LastIndex, ProposalStatus.Unknown, fault);
         EndOverdueUnsent(now);
         OfferUnsent();
         SetTimer();

@@ -17,6 +17,15 @@ internal sealed class DroppedEntries(
     private readonly SortedDictionary<NodeId, DroppedEntry> _reports = [];
     private (NodeId Leader, DroppedEntry Entry, long At)? _own;
 
+    /// <summary>The last dropped entry that its leader had committed.</summary>
+    private LogIndex _committed;
+
+    /// <summary>Whether this follower can store nothing until a new leader replaces an entry, or for good.</summary>
+    public bool IsHeldUp => _own is var (_, entry, _) && IsHeldUpBy(entry);
+
+    /// <summary>Whether that entry is committed, so that only another build or a snapshot gets past it.</summary>
+    public bool IsHeldUpForGood => _committed > raft.CommitIndex;
+
     /// <summary>Describes the entry at which this follower is held up; <see langword="null"/>: there is none.</summary>
     public string? Fault => _own is var (leader, entry, _) && IsHeldUpBy(entry)
         ? $"this build cannot read entry {entry.Index} from {leader.Name}: {entry.Reason}. Deploy the newer build here"
@@ -35,6 +44,8 @@ internal sealed class DroppedEntries(
             return;
         var entry = new DroppedEntry(dropped.Term, index, CommandMessage.AsOneLine(problem));
         _own = (dropped.From, entry, now());
+        if (index <= dropped.AppendEntries.Commit)
+            _committed = index;
         peers.SendAboutCommand(dropped.From, entry);
     }
 
@@ -55,7 +66,8 @@ internal sealed class DroppedEntries(
             replica.Enqueue(Input.EntryRefused(report.Term));
     }
 
-    private bool IsHeldUpBy(DroppedEntry entry) => entry.Term >= raft.Term && entry.Index > raft.CommitIndex;
+    private bool IsHeldUpBy(DroppedEntry entry) =>
+        IsHeldUpForGood || (entry.Term >= raft.Term && entry.Index > raft.CommitIndex);
 
     private bool Blocks(NodeId follower, DroppedEntry report) =>
         raft.Role == Role.Leader && report.Term == raft.Term && report.Index <= raft.LastIndex
