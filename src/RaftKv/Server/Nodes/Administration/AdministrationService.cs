@@ -101,7 +101,8 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
 
     /// <summary>A suspect server leads only if no sound one can. Its backup is then better than none.</summary>
     private static string? WhySuspect(IReplica replica, AdministrationRequest request) =>
-        replica.IsSuspect && replica.Raft.Role != Role.Leader && request is SnapshotRequest { IsFirst: true }
+        replica is { IsSuspect: true, Raft: { Role: not Role.Leader, IsWithdrawn: false } }
+        && request is SnapshotRequest { Offset: 0 }
             ? "it contains a command that a build has refused"
             : replica.Owner.Difference;
 
