@@ -98,8 +98,8 @@ public sealed partial class Replica<TResult>
                 _pendingReads.EndAfter(_raft.CommitIndex, new(ReadStatus.Busy, _raft.Leader));
             if (!_raft.AwaitsLeader)
                 NextLeader.Release();
-            if (!Snapshots.PacesCommands)
-                Snapshots.Paced.Release();
+            if (!Pacing.PacesCommands)
+                Pacing.Paced.Release();
             Submissions.OfferUnsent();
             NextTurn.Release();
             _silence.TurnEnded();

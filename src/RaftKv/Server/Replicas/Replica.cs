@@ -83,7 +83,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
         var space = new SnapshotSpace(this, persister, () => machine.StateBytes);
         Spill = new(this, _raft, persister.Spill, options, Notices);
-        Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, recovered.Snapshot, Now);
+        Pacing = new(this, _raft, options, space, () => Snapshots!.IsSaving);
+        Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, Pacing, recovered.Snapshot);
+        Backups = new(this, _raft, machine, persister, Snapshots, Notices, Now);
         SnapshotTransfers = new(this, _raft, persister, options, peers, space, _suspectTransfers);
         Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill);
         _installer = new(this, _raft, machine, persister, Snapshots);
@@ -155,6 +157,10 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal ReplicaSnapshots<TResult> Snapshots { get; }
 
+    internal LogPacing Pacing { get; }
+
+    internal ReplicaBackups<TResult> Backups { get; }
+
     internal SnapshotTransfers SnapshotTransfers { get; }
 
     internal ReplicaDisk<TResult> Disk { get; }
@@ -184,10 +190,10 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private bool IsMachineBehind => Applied < _raft.CommitIndex && _machine.RunsOffLoop && _raft.Role == Role.Leader
         && Snapshots.LogBytes + (CallerBytes * Math.Max(0L, _pending.Count - UsualCallers)) >= _options.MaxLogBytes;
 
-    private bool PacesProposals => Snapshots.PacesCommands || !Snapshots.Paced.IsEmpty;
+    private bool PacesProposals => Pacing.PacesCommands || !Pacing.Paced.IsEmpty;
 
     /// <summary>A full snapshot paces commands instead of refusing them, as long as their queue has room.</summary>
-    private bool WaitsForSnapshot => PacesProposals ? Snapshots.Paced.IsFull : Snapshots.IsLogTooLong;
+    private bool WaitsForSnapshot => PacesProposals ? Pacing.Paced.IsFull : Pacing.IsLogTooLong;
 
     /// <summary>The largest command that fits into a message. Tests lower it.</summary>
     internal int MaxCommandBytes { get; set; }
@@ -218,9 +224,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Condition.Note(message);
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
-            if (!_raft.Accepts(message) || Snapshots.RefusesEntries)
+            if (!_raft.Accepts(message) || Pacing.RefusesEntries)
             {
-                _raft.NoteRefused(message, Snapshots.RefusesEntries ? "its log is full" : "it hears another leader");
+                _raft.NoteRefused(message, Pacing.RefusesEntries ? "its log is full" : "it hears another leader");
                 return;
             }
 
@@ -304,7 +310,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         return new ProposalOutcome<Configuration>(outcome.Status, configuration, outcome.Leader, outcome.Reason);
     }
 
-    Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotRequest request) => Snapshots.ReadForClientAsync(request);
+    Task<InstallSnapshot?> IReplica.ReadSnapshotAsync(SnapshotRequest request) => Backups.ReadAsync(request);
 
     /// <summary>Gives the callers of proposals up to an election timeout for their outcomes, before a stop.</summary>
     internal async Task WaitForCallersAsync()
