@@ -7,8 +7,8 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Clients;
 
 /// <summary>
-/// The deployments of the <see cref="Tally"/>. In half of the seeds, each start draws the old or the new build, and the
-/// new one writes commands that the old one cannot read. That is the mistake which the manual warns of.
+/// The deployments of the <see cref="Tally"/>. In most seeds, each start draws the old or the new build, and the new
+/// one writes commands that the old one cannot read. That is the mistake which the manual warns of.
 /// </summary>
 internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuration, Situations situations)
 {
@@ -16,11 +16,12 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
 
     private readonly IDecisions _choose = world.Decisions.Stream(Lanes.Cluster.MachineDelays);
     private readonly Dictionary<int, Build> _running = [];
+    private readonly HashSet<Replica<int>> _cleared = [];
     private bool? _areMixed;
     private bool _hasCommittedNew;
     private bool _areAllUpgraded;
 
-    public bool AreMixed => _areMixed ??= _choose.Choose("builds of the tally", 2) == 1;
+    public bool AreMixed => _areMixed ??= _choose.Choose("builds of the tally", 4) > 0;
 
     private bool HaveFaultsEnded => world.Now >= configuration.Faults.Duration;
 
@@ -32,10 +33,12 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
         && (_hasCommittedNew || configuration.Nodes % 2 == 0
             || 2 * _running.Values.Count(build => build.StartedOld) < configuration.Nodes);
 
-    /// <summary>Draws the build for a start.</summary>
-    public Build Start(int host, bool mustBeNew)
+    /// <summary>Chooses the build for a start.</summary>
+    /// <param name="host">The host.</param>
+    /// <param name="deploysOld">Whether the operator deploys the old build; <see langword="null"/>: draw it.</param>
+    public Build Start(int host, bool? deploysOld)
     {
-        var isOld = AreMixed && !mustBeNew && _choose.Choose("old build of the tally", 2) == 1;
+        var isOld = AreMixed && (deploysOld ?? _choose.Choose("old build of the tally", 2) == 1);
         var checksOnlyFormat = isOld && _choose.Choose("the tally checks only formats", 2) == 1;
         return _running[host] = new Build(this, isOld, checksOnlyFormat);
     }
@@ -43,6 +46,23 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
     /// <summary>Draws whether a build writes its next command in the new format.</summary>
     public bool WritesNew(Build build) =>
         AreMixed && !build.StartedOld && !HaveFaultsEnded && _choose.Choose("new command of the tally", 4) == 3;
+
+    /// <summary>
+    /// Draws whether the operator deploys another build now. A crash alone seldom comes while the log has a new
+    /// command, because snapshots are frequent.
+    /// </summary>
+    /// <returns>Whether that is the old build; <see langword="null"/>: the present one stays.</returns>
+    public bool? DrawDeployment(Build build, Replica<int> replica)
+    {
+        if (!AreMixed || HaveFaultsEnded)
+            return null;
+        if (!build.StartedOld && build.LastNewCommand > replica.Raft.Snapshot.Index)
+            return _choose.Choose("rollback of the tally", 2) == 1 ? true : null;
+        return _choose.Choose("other build of the tally", 8) == 7 ? !build.StartedOld : null;
+    }
+
+    /// <summary>Draws whether a leader hands over to a server with a suspect state.</summary>
+    public bool DrawTransfer() => !HaveFaultsEnded && _choose.Choose("transfer of the tally", 2) == 1;
 
     /// <summary>Counts the leaders that leave because of a command.</summary>
     public void Watch(Replica<int> replica) => replica.Notices.Noticed += kind =>
@@ -53,11 +73,14 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
             situations.Reach(Situation.SuspectLeaderLeaves);
     };
 
+    /// <summary>Notes that the operator deletes the mark of a replica that has stopped.</summary>
+    public void NoteCleared(Replica<int> replica) => _cleared.Add(replica);
+
     /// <summary>Requires that a start from a suspect snapshot of the last start still has the fault.</summary>
     public void RequireSameSuspicion(Replica<int> last, Replica<int> started)
     {
         var (snapshot, entry) = (started.Raft.Snapshot, last.Replay!.SuspectEntry);
-        var wasSuspect = entry > LogIndex.Zero && !last.State.IsRestoring;
+        var wasSuspect = entry > LogIndex.Zero && !last.State.IsRestoring && !_cleared.Remove(last);
         if (!wasSuspect || entry > snapshot.Index || last.Raft.Snapshot != snapshot)
             return;
         situations.Reach(Situation.SuspectSnapshotRestored);
@@ -86,6 +109,13 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
         /// <summary>Says whether the replica's status has a fault.</summary>
         public Func<bool> HasReportedFault { get; set; } = static () => false;
 
-        public void AppliesNewCommand(LogIndex index) => all.NoteApplied(this, index);
+        /// <summary>The last entry with a new command that this start has applied.</summary>
+        public LogIndex LastNewCommand { get; private set; }
+
+        public void AppliesNewCommand(LogIndex index)
+        {
+            LastNewCommand = index;
+            all.NoteApplied(this, index);
+        }
     }
 }

@@ -146,7 +146,7 @@ internal sealed class TallyService
             return;
         try
         {
-            await StartAsync(host, server.Node, options.Replica, platform, mustBeNew: false);
+            await StartAsync(host, server.Node, options.Replica, platform, deploysOld: null);
             if (!platform.Loop.IsStopped)
                 server.Node.Serve(_service, (_, request) => AnswerAsync(_running[host], request));
         }
@@ -157,10 +157,10 @@ internal sealed class TallyService
     }
 
     private async Task StartAsync(
-        int host, RaftNode node, ReplicaOptions options, NodePlatform platform, bool mustBeNew)
+        int host, RaftNode node, ReplicaOptions options, NodePlatform platform, bool? deploysOld)
     {
         var members = _cluster.Addresses.Take(_nodes).Select((at, i) => new Member(new(i + 1), at, MemberRole.Voter));
-        var build = _builds.Start(host, mustBeNew);
+        var build = _builds.Start(host, deploysOld);
         var tally = new Tally(_committed, build);
         var slow = _configuration.Operations!.HasSlowTally ? CreateSlow(host, build, platform) : null;
         Replica<int>? replica = null;
@@ -192,11 +192,11 @@ internal sealed class TallyService
         replica.Failed += OnFailed;
         checks.Started(replica.Raft);
         if (slow is not null || _builds.AreMixed)
-            replica.Background.Run(stopping => KeepBusyAsync(running, platform.Time, stopping));
+            replica.Background.Run(stopping => KeepBusyAsync(running, Deploy, platform.Time, stopping));
 
         Tally State() => (Tally?)slow?.State ?? tally;
 
-        async void OnFailed(Exception failure)
+        void OnFailed(Exception failure)
         {
             if (failure is not InvalidDataException || !build.ChecksOnlyFormat)
             {
@@ -206,11 +206,24 @@ internal sealed class TallyService
 
             // The operator follows the advice.
             _cluster.Situations.Reach(Situation.OldBuildStops);
+            Deploy(isOld: false);
+        }
+
+        async void Deploy(bool isOld)
+        {
+            var clearsMark = _world.Now >= _configuration.Faults.Duration && replica.Replay!.Fault is not null;
             checks.Stopped();
             try
             {
                 await node.StopGroupAsync(_group);
-                await StartAsync(host, node, options, platform, mustBeNew: true);
+                // The old build applies a new command correctly, so this is the manual's case of a stricter limit.
+                if (clearsMark)
+                {
+                    _builds.NoteCleared(replica);
+                    await node.Disk.DeleteAsync($"{SuspectFile.Prefix}{_group.Value}");
+                }
+
+                await StartAsync(host, node, options, platform, isOld);
             }
             catch (ObjectDisposedException)
             {
@@ -220,20 +233,43 @@ internal sealed class TallyService
     }
 
     /// <summary>The clients send too few commands for batches, or for a follower to fall behind.</summary>
-    private async Task KeepBusyAsync(Running running, TimeProvider time, CancellationToken stopping)
+    private async Task KeepBusyAsync(
+        Running running, Action<bool> deploy, TimeProvider time, CancellationToken stopping)
     {
         var replica = running.Replica;
         for (var round = 0; _world.Now < _configuration.Faults.Duration; round++)
         {
             await Task.Delay(_configuration.ElectionTimeout * 2 / 3, time, stopping);
+            if (_builds.DrawDeployment(running.Build, replica) is { } isOld)
+            {
+                deploy(isOld);
+                return;
+            }
+
             if (replica.Raft.Role == Role.Leader)
                 replica.Background.Run(_ => AddAsync(running, submits: false));
-            if (round % (2 * _nodes) != replica.Raft.Id.Value)
+            if (replica.Raft.Role == Role.Leader && FindSuspect() is { } suspect && _builds.DrawTransfer())
+                replica.Background.Run(_ => replica.TransferAsync(suspect.Raft.Id));
+            if (round % (2 * _nodes) != replica.Raft.Id.Value && !IsHeldUp(replica))
                 continue;
             replica.Background.Run(_ => AddAsync(running, submits: true));
             replica.Background.Run(_ => AddAsync(running, submits: true));
         }
+
+        if (!_builds.AreMixed)
+            return;
+        // After the faults, the operator clears each suspect state.
+        do
+            await Task.Delay(_configuration.ElectionTimeout * TimeoutsOfSubmission, time, stopping);
+        while (replica.Replay!.Fault is null);
+        deploy(false);
     }
+
+    private static bool IsHeldUp(Replica<int> replica) =>
+        ((IReplica)replica).CommandFaults.Any(fault => fault != replica.Replay!.Fault);
+
+    private Replica<int>? FindSuspect() => _running.OrderBy(each => each.Key).Select(each => each.Value.Replica)
+        .FirstOrDefault(each => each is { IsStopped: false, Replay.Fault: not null });
 
     private async Task<ProposalStatus> AddAsync(Running running, bool submits) =>
         (await AddAsync(running, ++_lastNumber, submits)).Status;
@@ -241,7 +277,7 @@ internal sealed class TallyService
     private async Task<ProposalOutcome<int>> AddAsync(Running running, long number, bool submits)
     {
         var command = Tally.Command(number, _builds.WritesNew(running.Build));
-        var isHeldUp = ((IReplica)running.Replica).CommandFaults.Any(fault => fault != running.Replica.Replay!.Fault);
+        var isHeldUp = IsHeldUp(running.Replica);
         var outcome = await (submits
             ? running.Replica.SubmitAsync(command, _configuration.ElectionTimeout * TimeoutsOfSubmission)
             : running.Replica.ProposeAsync(command));

@@ -45,6 +45,8 @@ internal sealed class SuspectFile(IDisk disk, GroupId group, bool exists)
     public async Task ReadAsync(LogIndex snapshot)
     {
         await _writing.ConfigureAwait(Quietly);
+        // The operator may have deleted the file while only this group was stopped.
+        _exists = _exists && (await disk.ListAsync()).Contains(Name);
         _stored = !_exists ? default
             : await _file.ReadAsync(disk) is { } content ? (Field(content, 0), Field(content, 1), Field(content, 2))
             : (snapshot, snapshot, snapshot);
