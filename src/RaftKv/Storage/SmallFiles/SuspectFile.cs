@@ -20,10 +20,6 @@ internal sealed class SuspectFile(IDisk disk, GroupId group, bool exists)
 
     private const int ContentBytes = 24;
 
-    /// <summary>Only the caller of a write gets its failure.</summary>
-    private const ConfigureAwaitOptions Quietly =
-        ConfigureAwaitOptions.SuppressThrowing | ConfigureAwaitOptions.ContinueOnCapturedContext;
-
     private readonly SmallFile _file = new(NameOf(group), [.. "RKVSUSP1"u8], new FormatVersions(1, 1), ContentBytes);
     private bool _exists = exists;
     private (LogIndex Entry, LogIndex First, LogIndex Last) _stored;
@@ -44,7 +40,7 @@ internal sealed class SuspectFile(IDisk disk, GroupId group, bool exists)
     /// <exception cref="ForeignStorageException">The file has an unknown version.</exception>
     public async Task ReadAsync(LogIndex snapshot)
     {
-        await _writing.ConfigureAwait(Quietly);
+        await EndOfAsync(_writing);
         // The operator may have deleted the file while only this group was stopped.
         _exists = _exists && (await disk.ListAsync()).Contains(Name);
         _stored = !_exists ? default
@@ -71,7 +67,7 @@ internal sealed class SuspectFile(IDisk disk, GroupId group, bool exists)
     /// <summary>Deletes the file of a group that does not run.</summary>
     public async Task DeleteAsync()
     {
-        await _writing.ConfigureAwait(Quietly);
+        await EndOfAsync(_writing);
         if (!_exists)
             return;
         await _file.DiscardAsync(disk);
@@ -81,9 +77,21 @@ internal sealed class SuspectFile(IDisk disk, GroupId group, bool exists)
 
     private static string NameOf(GroupId group) => Prefix + group.Value.ToString(CultureInfo.InvariantCulture);
 
+    private static async Task EndOfAsync(Task write)
+    {
+        try
+        {
+            await write;
+        }
+        catch (Exception failure) when (failure is IOException or DiskFullException or ObjectDisposedException)
+        {
+            // The caller of that write has got the failure.
+        }
+    }
+
     private async Task WriteAfterAsync(Task previous, LogIndex snapshot, LogIndex entry, LogIndex inForce)
     {
-        await previous.ConfigureAwait(Quietly);
+        await EndOfAsync(previous);
         var (first, last) = _stored != default && _stored.Last >= inForce
             ? (LogIndex.Min(_stored.First, snapshot), LogIndex.Max(_stored.Last, snapshot))
             : (snapshot, snapshot);
