@@ -49,7 +49,7 @@ internal sealed class TallyService
     {
         var nodes = configuration.Nodes;
         _configuration = configuration;
-        _builds = new TallyBuilds(world, configuration);
+        _builds = new TallyBuilds(world, configuration, cluster.Situations);
         (_world, _cluster, _nodes, _checks, _hasData) = (world, cluster, nodes, new(nodes), new bool[nodes]);
         cluster.ServerStarted += Serve;
     }
@@ -146,7 +146,7 @@ internal sealed class TallyService
             return;
         try
         {
-            await StartAsync(host, server.Node, options.Replica, platform, mustBeNew: false);
+            await StartAsync(host, server.Node, options.Replica, platform, deploysOld: null);
             if (!platform.Loop.IsStopped)
                 server.Node.Serve(_service, (_, request) => AnswerAsync(_running[host], request));
         }
@@ -157,10 +157,10 @@ internal sealed class TallyService
     }
 
     private async Task StartAsync(
-        int host, RaftNode node, ReplicaOptions options, NodePlatform platform, bool mustBeNew)
+        int host, RaftNode node, ReplicaOptions options, NodePlatform platform, bool? deploysOld)
     {
         var members = _cluster.Addresses.Take(_nodes).Select((at, i) => new Member(new(i + 1), at, MemberRole.Voter));
-        var build = _builds.Start(host, mustBeNew);
+        var build = _builds.Start(host, deploysOld);
         var tally = new Tally(_committed, build);
         var slow = _configuration.Operations!.HasSlowTally ? CreateSlow(host, build, platform) : null;
         Replica<int>? replica = null;
@@ -178,21 +178,25 @@ internal sealed class TallyService
         };
         replica = slow is null
             ? await node.StartGroupAsync(_group, own, tally, checks)
-            : await node.StartGroupAsync(
-                _group, own with { MaxLogBytes = SlowLogBytes }, new AsyncMachine<int>(slow, platform), checks);
+            : await node.StartOwnedGroupAsync(
+                _group, own with { MaxLogBytes = SlowLogBytes }, new AsyncMachine<int>(slow, platform), checks,
+                createOwner: null);
         if (platform.Loop.IsStopped)
             return;
         _hasData[host] = true;
+        if (_running.TryGetValue(host, out var earlier))
+            _builds.RequireSameSuspicion(earlier.Replica, replica);
+        _builds.Watch(replica);
         var running = _running[host] = new Running(replica, build, State);
         build.HasReportedFault = () => replica.Replay!.Fault is not null;
         replica.Failed += OnFailed;
         checks.Started(replica.Raft);
         if (slow is not null || _builds.AreMixed)
-            replica.Background.Run(stopping => KeepBusyAsync(running, platform.Time, stopping));
+            replica.Background.Run(stopping => KeepBusyAsync(running, Deploy, platform.Time, stopping));
 
         Tally State() => (Tally?)slow?.State ?? tally;
 
-        async void OnFailed(Exception failure)
+        void OnFailed(Exception failure)
         {
             if (failure is not InvalidDataException || !build.ChecksOnlyFormat)
             {
@@ -201,11 +205,25 @@ internal sealed class TallyService
             }
 
             // The operator follows the advice.
+            _cluster.Situations.Reach(Situation.OldBuildStops);
+            Deploy(isOld: false);
+        }
+
+        async void Deploy(bool isOld)
+        {
+            var clearsMark = _world.Now >= _configuration.Faults.Duration && replica.Replay!.Fault is not null;
             checks.Stopped();
             try
             {
                 await node.StopGroupAsync(_group);
-                await StartAsync(host, node, options, platform, mustBeNew: true);
+                // The old build applies a new command correctly, so this is the manual's case of a stricter limit.
+                if (clearsMark)
+                {
+                    _builds.NoteCleared(replica);
+                    await node.Disk.DeleteAsync($"{SuspectFile.Prefix}{_group.Value}");
+                }
+
+                await StartAsync(host, node, options, platform, isOld);
             }
             catch (ObjectDisposedException)
             {
@@ -215,20 +233,43 @@ internal sealed class TallyService
     }
 
     /// <summary>The clients send too few commands for batches, or for a follower to fall behind.</summary>
-    private async Task KeepBusyAsync(Running running, TimeProvider time, CancellationToken stopping)
+    private async Task KeepBusyAsync(
+        Running running, Action<bool> deploy, TimeProvider time, CancellationToken stopping)
     {
         var replica = running.Replica;
         for (var round = 0; _world.Now < _configuration.Faults.Duration; round++)
         {
             await Task.Delay(_configuration.ElectionTimeout * 2 / 3, time, stopping);
+            if (_builds.DrawDeployment(running.Build, replica) is { } isOld)
+            {
+                deploy(isOld);
+                return;
+            }
+
             if (replica.Raft.Role == Role.Leader)
                 replica.Background.Run(_ => AddAsync(running, submits: false));
-            if (round % (2 * _nodes) != replica.Raft.Id.Value)
+            if (replica.Raft.Role == Role.Leader && FindSuspect() is { } suspect && _builds.DrawTransfer())
+                replica.Background.Run(_ => replica.TransferAsync(suspect.Raft.Id));
+            if (round % (2 * _nodes) != replica.Raft.Id.Value && !IsHeldUp(replica))
                 continue;
             replica.Background.Run(_ => AddAsync(running, submits: true));
             replica.Background.Run(_ => AddAsync(running, submits: true));
         }
+
+        if (!_builds.AreMixed)
+            return;
+        // After the faults, the operator clears each suspect state.
+        do
+            await Task.Delay(_configuration.ElectionTimeout * TimeoutsOfSubmission, time, stopping);
+        while (replica.Replay!.Fault is null);
+        deploy(false);
     }
+
+    private static bool IsHeldUp(Replica<int> replica) =>
+        ((IReplica)replica).CommandFaults.Any(fault => fault != replica.Replay!.Fault);
+
+    private Replica<int>? FindSuspect() => _running.OrderBy(each => each.Key).Select(each => each.Value.Replica)
+        .FirstOrDefault(each => each is { IsStopped: false, Replay.Fault: not null });
 
     private async Task<ProposalStatus> AddAsync(Running running, bool submits) =>
         (await AddAsync(running, ++_lastNumber, submits)).Status;
@@ -236,6 +277,7 @@ internal sealed class TallyService
     private async Task<ProposalOutcome<int>> AddAsync(Running running, long number, bool submits)
     {
         var command = Tally.Command(number, _builds.WritesNew(running.Build));
+        var isHeldUp = IsHeldUp(running.Replica);
         var outcome = await (submits
             ? running.Replica.SubmitAsync(command, _configuration.ElectionTimeout * TimeoutsOfSubmission)
             : running.Replica.ProposeAsync(command));
@@ -243,13 +285,20 @@ internal sealed class TallyService
             _refused.Add(number);
         if (outcome.Status == ProposalStatus.Applied && _committed[outcome.Result - 1] != number)
             _world.Fail(Property, $"command {number} gets the result of command {_committed[outcome.Result - 1]}");
+        if (submits && outcome.Status == ProposalStatus.Applied && running.Replica.Raft.Role != Role.Leader)
+            _cluster.Situations.Reach(Situation.CommandForwarded);
+        if (submits && isHeldUp && outcome.Status == ProposalStatus.NotApplied)
+            _cluster.Situations.Reach(Situation.HeldUpServerRefuses);
         return outcome;
     }
 
     private SlowMachine<int> CreateSlow(int host, TallyBuilds.Build build, NodePlatform platform)
     {
         var choose = _world.Decisions.Stream(Lanes.Cluster.MachineDelays);
-        _slow[host] = new(_slow.GetValueOrDefault(host), () => new Tally(_committed, build), platform, DrawDelay);
+        _slow[host] = new(_slow.GetValueOrDefault(host), () => new Tally(_committed, build), platform, DrawDelay)
+        {
+            BatchGrows = () => _cluster.Situations.Reach(Situation.CommandsBatched),
+        };
         return _slow[host];
 
         // The checks of a cluster at rest allow for no long call.

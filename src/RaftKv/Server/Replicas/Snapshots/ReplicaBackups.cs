@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 
 /// <summary>Reads a replica's snapshot for a client that makes a backup. It has a newer one taken if needed.</summary>
 internal sealed class ReplicaBackups<TResult>(
-    IReplicaLoop replica, Raft raft, IStateMachine<TResult> machine, Persister persister,
+    IReplicaLoop replica, Raft raft, IReplicaMachine<TResult> machine, Persister persister,
     ReplicaSnapshots<TResult> snapshots, ReplicaNotices notices, Func<long> now)
 {
     /// <summary>A client that asks for no chunk of its backup for so long has given up.</summary>
