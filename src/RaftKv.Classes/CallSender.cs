@@ -20,12 +20,13 @@ internal sealed class CallSender(
         }
         catch (KvRejectedException full) when (full.Refusal == KvRefusal.OutOfSpace)
         {
-            throw new KvRejectedException(
-                $"{method} is rejected: the state has filled the servers' memory. Call a command with [FreesMemory], "
-                + "or give the servers more memory.")
-            {
-                Refusal = full.Refusal,
-            };
+            // An older leader has only the words for a store, and so has one whose class has room again by now.
+            var words = $"{full.Refusal}";
+            var cause = words.Contains("[FreesMemory]", StringComparison.Ordinal)
+                ? words
+                : "the state has filled the servers' memory. Call a command with [FreesMemory], or give the servers "
+                    + "more memory";
+            throw new KvRejectedException($"{method} is rejected: {cause}.") { Refusal = full.Refusal };
         }
         catch (KvRejectedException denial)
             when (denial.Message.StartsWith(ClassPermissions.Denied, StringComparison.Ordinal))

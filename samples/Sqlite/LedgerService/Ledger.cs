@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using Microsoft.Data.Sqlite;
+using Microsoft.Win32.SafeHandles;
 using RaftKv.Consensus;
 using RaftKv.Server;
 
@@ -20,12 +21,22 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
     private readonly SqliteConnection _database =
         new(new SqliteConnectionStringBuilder { DataSource = path, Pooling = false }.ToString());
 
+    private readonly DiskSpace _space = new(path);
+
+    // The payments of the open transaction. A full disk rolls them back, and then they are booked again.
+    private readonly List<Payment> _batch = [];
+
+    // It stays open with the database: closing any handle of a file releases SQLite's POSIX lock on that file.
+    private SafeFileHandle? _mainFile;
     private FileStream? _snapshot;
-    private bool _isInBatch;
 
     public long StateBytes => Number("select page_count * page_size from pragma_page_count, pragma_page_size");
 
+    public bool WaitsForDiskSpace => _space.IsAwaited;
+
     public bool ChecksOnlyFormat => true;
+
+    private bool IsInTransaction => SQLitePCL.raw.sqlite3_get_autocommit(_database.Handle) == 0;
 
     public string? WhyUnreadable(ReadOnlyMemory<byte> command)
     {
@@ -43,19 +54,64 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
     public ValueTask ClearAsync(CancellationToken cancellationToken)
     {
         Delete();
-        Open();
-        return ValueTask.CompletedTask;
+        return _space.RetryAsync(Open, cancellationToken);
     }
 
-    public ValueTask<Account> ApplyAsync(
+    public async ValueTask<Account> ApplyAsync(
         LogIndex index, ReadOnlyMemory<byte> command, CancellationToken cancellationToken)
     {
-        if (!_isInBatch)
-            BeginBatch();
-
         var payment = Commands.Read(command);
+        Account? result = null;
+        await _space.RetryAsync(() => InBatch(() => result = Book(payment)), cancellationToken);
+        _batch.Add(payment);
+        return result!;
+    }
+
+    public async ValueTask EndBatchAsync(CancellationToken cancellationToken)
+    {
+        await _space.RetryAsync(() => InBatch(() => Execute("commit")), cancellationToken);
+        _batch.Clear();
+    }
+
+    public ValueTask<Account> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        new(AccountOf(Encoding.UTF8.GetString(query.Span)));
+
+    public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
+    {
+        // A checkpoint that a reader blocks does not throw. It returns 1, and leaves the main file incomplete.
+        for (var attempts = 1; !await TryCheckpointAsync(cancellationToken); attempts++)
+        {
+            if (attempts == 100)
+                throw new IOException($"Another program keeps {path} open, so the snapshot would be incomplete.");
+            await Task.Delay(100, cancellationToken);
+        }
+
+        Execute("pragma wal_autocheckpoint = 0");
+        _mainFile ??= File.OpenHandle(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
+        var borrowed = new SafeFileHandle(_mainFile.DangerousGetHandle(), ownsHandle: false);
+        return _snapshot = new FileStream(borrowed, FileAccess.Read) { Position = 0 };
+    }
+
+    public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
+    {
+        Delete();
+        var chunk = new byte[1 << 20];
+        long offset = 0;
+        for (int length; (length = await snapshot.ReadAsync(chunk, cancellationToken)) > 0; offset += length)
+            await _space.RetryAsync(() => WriteAt(offset, chunk.AsSpan(0, length)), cancellationToken);
+        await _space.RetryAsync(Open, cancellationToken);
+    }
+
+    public void Dispose()
+    {
+        _database.Dispose();
+        _mainFile?.Dispose();
+    }
+
+    private Account Book(Payment payment)
+    {
         if (Find("select balance, payments from payments where id = ?1", payment.Id) is { } earlier)
-            return new(earlier);
+            return earlier;
 
         var after = new Account(0, 0);
         foreach (var (name, amount) in payment.Postings())
@@ -68,49 +124,42 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
         Execute(
             "insert into payments values (?1, ?2, ?3, ?4)",
             payment.Id, after.Balance, after.Payments, payment.Memo ?? "");
-        return new(after);
+        return after;
     }
 
-    public ValueTask EndBatchAsync(CancellationToken cancellationToken)
+    /// <summary>Runs a step in the transaction of the batch. If it fails, the next step repeats the batch.</summary>
+    private void InBatch(Action step)
     {
-        Execute("commit");
-        _isInBatch = false;
-        return ValueTask.CompletedTask;
-    }
-
-    public ValueTask<Account> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
-        new(AccountOf(Encoding.UTF8.GetString(query.Span)));
-
-    public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
-    {
-        // A checkpoint that a reader blocks does not throw. It returns 1, and leaves the main file incomplete.
-        for (var attempts = 1; Number("pragma wal_checkpoint(truncate)") != 0; attempts++)
+        try
         {
-            if (attempts == 100)
-                throw new IOException($"Another program keeps {path} open, so the snapshot would be incomplete.");
-            await Task.Delay(100, cancellationToken);
+            if (!IsInTransaction)
+            {
+                ResumeCheckpoints();
+                Execute("begin");
+                _batch.ForEach(payment => Book(payment));
+            }
+
+            step();
         }
-
-        Execute("pragma wal_autocheckpoint = 0");
-        _snapshot = new FileStream(path, FileMode.Open, FileAccess.Read, FileShare.ReadWrite);
-        return _snapshot;
+        catch (SqliteException) when (IsInTransaction)
+        {
+            // SQLite has undone only the last statement, which may be half of a payment.
+            Execute("rollback");
+            throw;
+        }
     }
 
-    public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
+    private async ValueTask<bool> TryCheckpointAsync(CancellationToken cancellationToken)
     {
-        Delete();
-        await using (var file = File.Create(path))
-            await snapshot.CopyToAsync(file, cancellationToken);
-        Open();
+        var isComplete = false;
+        await _space.RetryAsync(() => isComplete = Number("pragma wal_checkpoint(truncate)") == 0, cancellationToken);
+        return isComplete;
     }
 
-    public void Dispose() => _database.Dispose();
-
-    private void BeginBatch()
+    private void WriteAt(long offset, ReadOnlySpan<byte> bytes)
     {
-        ResumeCheckpoints();
-        Execute("begin");
-        _isInBatch = true;
+        using var file = File.OpenHandle(path, FileMode.OpenOrCreate, FileAccess.Write);
+        RandomAccess.Write(file, bytes, offset);
     }
 
     /// <summary>Lets SQLite write to the main file again, once the server has disposed the snapshot's stream.</summary>
@@ -124,6 +173,8 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
 
     private void Open()
     {
+        // An earlier attempt may have met a full disk.
+        _database.Close();
         _database.Open();
         // Each start rebuilds the database from Raft's files, so SQLite need not flush.
         Execute("pragma synchronous = off");
@@ -134,6 +185,8 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
     private void Delete()
     {
         _database.Close();
+        _mainFile?.Dispose();
+        _mainFile = null;
         foreach (var suffix in (string[])["", "-wal", "-shm", "-journal"])
             File.Delete(path + suffix);
     }

@@ -100,7 +100,7 @@ internal sealed record DataPaths(string Data, string Log)
     }
 
     /// <summary>A blank file becomes a segment by a rename, which cannot cross file systems.</summary>
-    private static bool BelongsToLog(string name) =>
+    public static bool BelongsToLog(string name) =>
         SegmentHeader.TryParseName(name, out _) || name.StartsWith(BlankSegment.Prefix, StringComparison.Ordinal);
 
     private static bool Has(string directory, string pattern) =>

@@ -22,6 +22,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly OpenFiles _openFiles = new();
     private readonly FreeSpace _freeSpace;
     private readonly FreeSpace _freeSpaceOfLog;
+    private readonly VolumeKind _volume;
+    private readonly VolumeKind _volumeOfLog;
     private readonly DiskThread _thread;
     private readonly DeletionPace _deletions;
     private int _scratchFiles;
@@ -50,6 +52,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         _log = _paths.IsSplit ? new OpenDirectory(_paths.Log) : _data;
         _freeSpace = new FreeSpace(_paths.Data);
         _freeSpaceOfLog = new FreeSpace(_paths.Log);
+        _volume = Volume.Of(_paths.Data).Kind;
+        _volumeOfLog = Volume.Of(_paths.Log).Kind;
         _deletions = new DeletionPace(loop.Timers);
         _thread = new DiskThread("disk " + directory, loop);
     }
@@ -98,8 +102,9 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     public async ValueTask<IDiskFile> OpenAsync(string name)
     {
         FileDiskFile? file = null;
-        await ChangeAsync(
-            () => file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles));
+        var volume = DataPaths.BelongsToLog(name) ? _volumeOfLog : _volume;
+        await ChangeAsync(() => file = new FileDiskFile(
+            _thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles, volume));
         return file!;
     }
 

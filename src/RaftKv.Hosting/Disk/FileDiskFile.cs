@@ -14,10 +14,12 @@ internal sealed class FileDiskFile : IDiskFile
     private readonly FileStream _file;
     private readonly SafeFileHandle _handle;
     private readonly Action? _beforeWrite;
+    private readonly bool _freesPreallocation;
     private long _unflushedBytes;
+    private long _flushedLength;
     private Exception? _writeFailure;
 
-    public FileDiskFile(DiskThread thread, string path, Action? beforeWrite, OpenFiles openFiles)
+    public FileDiskFile(DiskThread thread, string path, Action? beforeWrite, OpenFiles openFiles, VolumeKind volume)
     {
         _thread = thread;
         _beforeWrite = beforeWrite;
@@ -25,6 +27,11 @@ internal sealed class FileDiskFile : IDiskFile
         _file = HeldFiles.Open(() => PrivateFiles.Open(path, FileShare.ReadWrite | FileShare.Delete));
         _handle = _file.SafeFileHandle;
         Length = RandomAccess.GetLength(_handle);
+        _flushedLength = Length;
+        _freesPreallocation = volume == VolumeKind.Xfs;
+        // The log overwrites prepared zeros, so that it cannot meet a full disk. With copy-on-write, it could.
+        if (Length == 0 && volume == VolumeKind.Btrfs && DataPaths.BelongsToLog(Path.GetFileName(path)))
+            UnixFile.DisableCopyOnWrite(_handle);
         openFiles.Add(path, _handle);
     }
 
@@ -71,7 +78,9 @@ internal sealed class FileDiskFile : IDiskFile
     {
         var isQuick = IsQuick;
         _unflushedBytes = 0;
-        return _thread.RunAsync(Flush, isQuick);
+        var hasGrown = Length > _flushedLength;
+        _flushedLength = Length;
+        return _thread.RunAsync(hasGrown && _freesPreallocation ? FlushAndTrim : Flush, isQuick);
     }
 
     /// <inheritdoc/>
@@ -99,6 +108,12 @@ internal sealed class FileDiskFile : IDiskFile
         }
 
         UnixFile.Flush(_handle, _file.Name);
+    }
+
+    private void FlushAndTrim()
+    {
+        Flush();
+        Preallocation.Free(_handle);
     }
 
     private void Try(Action? before, Action write)

@@ -55,26 +55,25 @@ internal sealed class FreeSpace(string directory)
     {
         if (_isIgnored)
             return Unknown;
-        try
-        {
-            var drive = new DriveInfo(directory);
-            var available = drive.AvailableFreeSpace;
-            var reserved = drive.TotalFreeSpace - available;
-            if (reserved > 0)
-                _mayUseReserve ??= IsRootOfMachine() && HasReserveForRoot(drive.DriveFormat) && !IsReserveTaken();
-            return UsableBytes(drive.TotalSize, available, _mayUseReserve == true ? reserved : 0);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
-        {
-            return Unknown;
-        }
+        var volume = Volume.Of(directory);
+        var reserved = volume.FreeBytes - volume.AvailableBytes;
+        if (reserved > 0)
+            _mayUseReserve ??= MayUseReserve(volume.Kind);
+        return UsableBytes(volume.TotalBytes, volume.AvailableBytes, _mayUseReserve == true ? reserved : 0);
     }
 
-    /// <summary>
-    /// An overlay reports the file system below it. Others, such as btrfs, count space as free that no file can get.
-    /// </summary>
-    private static bool HasReserveForRoot(string format) =>
-        format is "ext2" or "ext3" or "ext4" or "overlay" or "overlayfs";
+    /// <summary>Other file systems, such as btrfs, count space as free that no file can get.</summary>
+    private bool MayUseReserve(VolumeKind kind)
+    {
+        try
+        {
+            return kind is VolumeKind.Ext or VolumeKind.Overlay && IsRootOfMachine() && !IsReserveTaken();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>The root of a rootless container is an ordinary user for the file system.</summary>
     private static bool IsRootOfMachine()

@@ -25,6 +25,10 @@ internal static partial class UnixFile
     private const int CloseOnExecOnMac = 0x1000000;
     private const int WorkingDirectory = -100;
     private const uint WithInode = 0x100;
+    private const uint GetAttributes = 0x80086601;
+    private const uint SetAttributes = 0x40086602;
+    private const long Compressed = 0x4 | 0x400;
+    private const long NoCopyOnWrite = 0x00800000;
 
     /// <summary>Whether this system has <see cref="WriteBack"/>.</summary>
     public static bool CanWriteBack => OperatingSystem.IsLinux() && Environment.Is64BitProcess;
@@ -129,6 +133,20 @@ internal static partial class UnixFile
             _ = Allocate(file, PunchHoleAndKeepSize, offset, length);
     }
 
+    /// <summary>
+    /// Lets writes to an empty file reuse its blocks later, as <c>chattr +C</c> does. Call it only on Linux for x64 and
+    /// ARM64, whose numbers these are. Where that is impossible, the file stays as it is.
+    /// </summary>
+    public static void DisableCopyOnWrite(SafeFileHandle file)
+    {
+        var attributes = 0L;
+        if (ControlDevice(file, GetAttributes, ref attributes) != 0)
+            return;
+        // A file cannot have this attribute and one about compression.
+        attributes = (attributes & ~Compressed) | NoCopyOnWrite;
+        _ = ControlDevice(file, SetAttributes, ref attributes);
+    }
+
     /// <summary>Whether a file could not be opened or locked because another process has locked it.</summary>
     public static bool IsInUse(Exception failure) =>
         failure.HResult is WouldBlockOnLinux or WouldBlockOnMac or SharingViolation.Code;
@@ -152,6 +170,9 @@ internal static partial class UnixFile
 
     [LibraryImport("libc", EntryPoint = "fallocate")]
     private static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
+
+    [LibraryImport("libc", EntryPoint = "ioctl")]
+    private static partial int ControlDevice(SafeFileHandle file, nuint request, ref long argument);
 
     [LibraryImport("libc", EntryPoint = "sync_file_range")]
     private static partial int SyncRange(SafeFileHandle file, long offset, long length, uint flags);

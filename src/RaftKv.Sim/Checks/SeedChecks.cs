@@ -288,7 +288,8 @@ internal static class SeedChecks
 
     public static SeedCheck Programs { get; } = new(
         "nodes in a user's programs", "EmbeddedSimulation.cs",
-        "Such nodes keep their writes, their incarnation and their users. A fault stops only its own group")
+        "Such nodes keep their writes, their incarnation and their users. A fault stops only its own group. A full "
+        + "heap, or a state machine's full disk, leaves no trace")
     {
         Needs = SeedCheck.Embedded,
         JudgesOwnPlans = true,

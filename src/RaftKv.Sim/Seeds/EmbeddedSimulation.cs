@@ -14,7 +14,7 @@ namespace RaftKv.Sim.Seeds;
 internal sealed class EmbeddedSimulation(ScenarioRun run, SeedConfiguration configuration)
 {
     private readonly EmbeddedSettings _settings = configuration.Embedded!;
-    private readonly EmbeddedCluster _cluster = new(run.World, configuration);
+    private readonly EmbeddedCluster _cluster = new(run, configuration);
     private readonly List<(GroupId Group, string Key)> _acknowledged = [];
     private int _writes;
 
@@ -43,6 +43,9 @@ internal sealed class EmbeddedSimulation(ScenarioRun run, SeedConfiguration conf
             EmbeddedEnding.Users => protections.RequireUsers,
             EmbeddedEnding.SmallHeap => protections.RequireBoundedMemory,
             EmbeddedEnding.FaultInGroup => protections.RequireLocalFaults,
+            EmbeddedEnding.FullHeap =>
+                new PassingFullHeap(_cluster, choose, _settings.Entry == EmbeddedEntry.Class).Run,
+            EmbeddedEnding.FullDiskOfMachine => new PassingMachineWait(_cluster, choose).Run,
             _ => throw new InvalidOperationException($"{_settings.Ending} is no ending."),
         };
         ending();

@@ -18,6 +18,9 @@ internal enum EmbeddedEntry
 
     /// <summary>The start of <c>AddAsyncStateMachine</c>, with calls that take a drawn time.</summary>
     HostedGroups,
+
+    /// <summary>A server of <see cref="Clients.EmbeddedClass"/>.</summary>
+    Class,
 }
 
 /// <summary>What happens to the programs after the general faults.</summary>
@@ -29,6 +32,8 @@ internal enum EmbeddedEnding
     SmallHeap,
     FirstGroupLeaves,
     FaultInGroup,
+    FullHeap,
+    FullDiskOfMachine,
 }
 
 /// <summary>Three programs of a user, each of which starts a node with the public calls and their defaults.</summary>
@@ -66,13 +71,21 @@ internal sealed record EmbeddedSettings
 
     private static EmbeddedSettings DrawPrograms(IDecisions choose)
     {
-        var ending = choose.One(Enum.GetValues<EmbeddedEnding>(), "ending");
+        // A full heap has the most variants.
+        var ending = choose.One<EmbeddedEnding>(
+            [.. Enum.GetValues<EmbeddedEnding>(), EmbeddedEnding.FullHeap], "ending");
         EmbeddedEntry[] entries = ending switch
         {
             EmbeddedEnding.Users => [EmbeddedEntry.Store],
             EmbeddedEnding.FirstGroupLeaves => [EmbeddedEntry.Groups],
             EmbeddedEnding.FaultInGroup => [EmbeddedEntry.Groups, EmbeddedEntry.GroupsWithoutFirst],
-            EmbeddedEnding.SmallHeap => Enum.GetValues<EmbeddedEntry>(),
+            EmbeddedEnding.SmallHeap => [.. Enum.GetValues<EmbeddedEntry>().Except([EmbeddedEntry.Class])],
+            EmbeddedEnding.FullHeap =>
+            [
+                EmbeddedEntry.Class, EmbeddedEntry.Class, EmbeddedEntry.Class, EmbeddedEntry.Store,
+                EmbeddedEntry.HostedGroups,
+            ],
+            EmbeddedEnding.FullDiskOfMachine => [EmbeddedEntry.HostedGroups],
             _ => [EmbeddedEntry.Store, EmbeddedEntry.Groups, EmbeddedEntry.HostedGroups],
         };
         var entry = choose.One(entries);
@@ -81,9 +94,11 @@ internal sealed record EmbeddedSettings
         {
             Entry = entry,
             Ending = ending,
-            Groups = entry == EmbeddedEntry.Store ? 1 : choose.One<int>(needsSeveral ? [2, 3] : [1, 2, 3], "groups"),
+            Groups = entry is EmbeddedEntry.Store or EmbeddedEntry.Class
+                ? 1
+                : choose.One<int>(needsSeveral ? [2, 3] : [1, 2, 3], "groups"),
             KeepsFounds = Often(choose, "keeps Founds") && entry != EmbeddedEntry.HostedGroups,
-            BeginsOlder = choose.Choose("old release", 4) == 0,
+            BeginsOlder = choose.Choose("old release", 4) == 0 && entry != EmbeddedEntry.Class,
         };
     }
 }

@@ -88,6 +88,12 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     public long SharedStateBytes(long foreignBytes, long classBytes) =>
         Math.Min(StoreBytes, Percent(85) - foreignBytes - (classBytes / 3 * 2));
 
+    /// <summary>Returns the size at which a class takes the rest of <see cref="SharedStateBytes"/>.</summary>
+    /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
+    /// <param name="otherBytes">The memory of the other classes and stores.</param>
+    public long SharedClassBytes(long foreignBytes, long otherBytes) =>
+        Math.Min(StoreBytes - otherBytes, (Percent(85) - foreignBytes - otherBytes) / 5 * 3);
+
     /// <summary>Returns the most memory for a use.</summary>
     public long ShareOf(MemoryUse use) => Percent(use switch
     {

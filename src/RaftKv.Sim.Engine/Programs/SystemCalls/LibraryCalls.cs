@@ -37,6 +37,19 @@ internal static unsafe class LibraryCalls
     /// <summary>It promises nothing about a crash, so it has no effect here.</summary>
     public static int libc_sync_file_range(nint descriptor, long offset, long length, uint flags) => 0;
 
+    /// <summary>Fills a <c>struct statfs</c> of 15 numbers. The file system has no known type.</summary>
+    public static int libc_statfs(byte* path, long* figures)
+    {
+        const int BlockBytes = 4096;
+        var sizes = stackalloc long[3];
+        if (MachineCalls.GetSpaceInfoForMountPoint(path, sizes) < 0)
+            return -1;
+        new Span<long>(figures, 15).Clear();
+        figures[1] = figures[9] = BlockBytes;
+        (figures[2], figures[3], figures[4]) = (sizes[2] / BlockBytes, sizes[1] / BlockBytes, sizes[0] / BlockBytes);
+        return 0;
+    }
+
     public static int libc_umask(int mask) => 0;
 
     public static int libc_eventfd(uint initial, int flags) => ProgramProcess.Current.Polls.CreateEvent();

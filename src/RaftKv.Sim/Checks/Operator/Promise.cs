@@ -88,6 +88,14 @@ internal sealed record Promise(string Name, string Explanation)
         "a node in a user's program is as safe as `serve`",
         "It keeps acknowledged writes, applies the stored users and fits into its heap, without a host's help.");
 
+    public static readonly Promise PassingHeap = new(
+        "a full heap leaves no trace",
+        "A class that keeps its size goes on. One that grows is told whose heap is full. No operator is needed later.");
+
+    public static readonly Promise MachineWaits = new(
+        "a state machine that waits for disk space is no worse than an exit",
+        "Its server answers at once, hands its leadership over and reports the fault. Later it goes on by itself.");
+
     public static readonly Promise OrderOfCalls = new(
         "an asynchronous state machine gets its calls in order",
         "Each start clears the state. Commands, queries, cuts, restores and the stop then wait in one queue.");

@@ -1,6 +1,7 @@
 using System.Text;
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
@@ -17,14 +18,19 @@ internal sealed class EmbeddedCluster
 
     private readonly EmbeddedSettings _settings;
 
-    public EmbeddedCluster(SimWorld world, SeedConfiguration configuration)
+    public EmbeddedCluster(ScenarioRun run, SeedConfiguration configuration)
     {
+        var world = run.World;
         _settings = configuration.Embedded!;
         World = world;
         ElectionTimeout = configuration.ElectionTimeout;
         Founders = new(Enumerable.Range(1, 3).Select(id => new Member(new NodeId(id), $"n{id}", MemberRole.Voter)));
         Checks = new EmbeddedGroups(world, Founders.Members.Count);
-        Programs = [.. Founders.Members.Select(each => new EmbeddedProgram(world, _settings, each, Founders, Checks))];
+        var store = _settings.Entry == EmbeddedEntry.Class
+            ? new EmbeddedClass(run, Checks.Situations, ElectionTimeout).Options
+            : new KvOptions();
+        Programs =
+            [.. Founders.Members.Select(each => new EmbeddedProgram(world, _settings, each, Founders, Checks, store))];
         Client = world.AddNode(Root, _ => { });
         Client.Start();
     }
@@ -108,6 +114,13 @@ internal sealed class EmbeddedCluster
     public string? Read(EmbeddedProgram program, GroupId group, string key)
     {
         (bool IsAnswered, string? Value) read = default;
+        if (_settings.Entry == EmbeddedEntry.Class)
+        {
+            Ask(
+                Client, "a query", async clerk => read.Value = await EmbeddedClass.ReadAsync(clerk, key), group, program);
+            return read.Value;
+        }
+
         Insist($"a read of {group} on {program.Host}", () =>
         {
             read = Run(program.Host, _ => program.ReadAsync(group, key));
@@ -116,11 +129,21 @@ internal sealed class EmbeddedCluster
         return read.Value;
     }
 
+    /// <summary>The faults in the status of a program.</summary>
+    public IReadOnlyList<string> FaultsOf(EmbeddedProgram program)
+    {
+        IReadOnlyList<string> faults = [];
+        Ask(Client, "the status", async clerk => faults = (await clerk.GetStatusAsync(program.Self.Address)).Faults);
+        return faults;
+    }
+
     /// <returns>Whether the write was acknowledged.</returns>
     public async Task<bool> TryWriteAsync(NodePlatform platform, GroupId group, string key, string value)
     {
         if (_settings.Entry == EmbeddedEntry.Store)
             return await TryAsync(platform, group, async clerk => await clerk.PutAsync(key, value)) is null;
+        if (_settings.Entry == EmbeddedEntry.Class)
+            return await TryAsync(platform, group, clerk => EmbeddedClass.WriteAsync(clerk, key, value)) is null;
         foreach (var program in Programs)
         {
             if (await TryProposeAsync(platform, program, group, $"{key}={value}"))

@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using System.Text;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Scheduling;
 using RaftKv.Server;
@@ -23,6 +24,7 @@ namespace RaftKv.Sim.Clients;
 internal sealed class EmbeddedProgram
 {
     public const int SmallHeapBytes = 1 << 20;
+    public const long LargeHeapBytes = 1 << 30;
 
     /// <summary>The service that proposes its request to a group.</summary>
     public static readonly ServiceId Service = new(ServiceId.FirstFree);
@@ -32,6 +34,7 @@ internal sealed class EmbeddedProgram
     private readonly SortedDictionary<GroupId, Replica<string?>> _replicas = [];
     private readonly IDecisions _delays;
     private readonly EmbeddedGroups _checks;
+    private readonly KvOptions _store;
 
     // The asynchronous machines of the last start. Each leaves its state to the next one, whatever the directory is.
     private readonly Dictionary<GroupId, SlowMachine<string?>> _slow = [];
@@ -39,8 +42,10 @@ internal sealed class EmbeddedProgram
     private bool _isInstalled;
 
     public EmbeddedProgram(
-        SimWorld world, EmbeddedSettings settings, Member self, Configuration founders, EmbeddedGroups checks)
+        SimWorld world, EmbeddedSettings settings, Member self, Configuration founders, EmbeddedGroups checks,
+        KvOptions store)
     {
+        _store = store;
         _checks = checks;
         _settings = settings;
         _founders = founders;
@@ -67,6 +72,12 @@ internal sealed class EmbeddedProgram
     public bool Inits { get; set; }
 
     public bool IsOlder { get; set; }
+
+    /// <summary>The application's own objects. Each start builds them again.</summary>
+    public long CacheBytes { get; set; }
+
+    /// <summary>Whether the asynchronous machines must wait before they change their state.</summary>
+    public bool IsMachineDiskFull { get; set; }
 
     /// <summary>Whether a host starts the groups. It always runs all of them, in their order.</summary>
     public bool IsHosted => _settings.Entry == EmbeddedEntry.HostedGroups;
@@ -106,6 +117,10 @@ internal sealed class EmbeddedProgram
         return (outcome.Status == ReadStatus.Ready, value);
     }
 
+    /// <summary>Submits a command, as the program's own code does. Call it on the node's loop.</summary>
+    public async Task<ProposalStatus> SubmitAsync(GroupId group, ReadOnlyMemory<byte> command) =>
+        (await _replicas[group].SubmitAsync(command)).Status;
+
     private void Restart(bool isInstalled)
     {
         _isInstalled = isInstalled;
@@ -123,10 +138,21 @@ internal sealed class EmbeddedProgram
             platform = platform with { Network = new NamedPeers(platform.Network, IsMember, host => host) };
         if (_settings.Ending == EmbeddedEnding.SmallHeap)
             platform = platform with { Memory = new MemoryBudget(SmallHeapBytes) };
-        _node = await (_settings.Entry == EmbeddedEntry.Store ? StartStoreAsync(platform)
+        if (_settings.Ending == EmbeddedEnding.FullHeap)
+            platform = WithCache(platform);
+        _node = await (_settings.Entry is EmbeddedEntry.Store or EmbeddedEntry.Class ? StartStoreAsync(platform)
             : IsHosted ? StartHostedAsync(platform)
             : StartNodeAsync(platform));
         Inits = false;
+    }
+
+    private NodePlatform WithCache(NodePlatform platform)
+    {
+        MemoryBudget? budget = null;
+        budget = new MemoryBudget(LargeHeapBytes, LiveBytes);
+        return platform with { Memory = budget, LiveHeapBytes = _ => LiveBytes() };
+
+        long LiveBytes() => CacheBytes + budget!.UnmovableBytes;
     }
 
     private bool IsMember(string address) => _founders.Members.Any(member => member.Address == address);
@@ -143,6 +169,7 @@ internal sealed class EmbeddedProgram
         Address = Self.Address,
         Replica = ReplicaOptions(),
         Versions = Versions,
+        KeyValue = _store,
     };
 
     private async Task<RaftNode> StartHostedAsync(NodePlatform platform)
@@ -172,7 +199,10 @@ internal sealed class EmbeddedProgram
 
     private AsyncMachine<string?> CreateSlow(GroupId group, NodePlatform platform)
     {
-        _slow[group] = new(_slow.GetValueOrDefault(group), () => new TextTable(), platform, DrawDelay);
+        _slow[group] = new(_slow.GetValueOrDefault(group), () => new TextTable(), platform, DrawDelay)
+        {
+            IsDiskFull = () => IsMachineDiskFull,
+        };
         return new AsyncMachine<string?>(_slow[group], platform);
 
         TimeSpan DrawDelay() =>

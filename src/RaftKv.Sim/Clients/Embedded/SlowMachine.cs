@@ -22,12 +22,19 @@ internal sealed class SlowMachine<TResult>(
     SlowMachine<TResult>? last, Func<IStateMachine<TResult>> createEmpty, NodePlatform platform,
     Func<TimeSpan> drawDelay) : IAsyncStateMachine<TResult>, IDisposable
 {
+    private const string Query = "a query";
+
     private LogIndex _applied = last?._applied ?? LogIndex.Zero;
     private string? _runningCall;
     private bool _hasOpenCut;
     private bool _isInBatch;
 
     public IStateMachine<TResult> State { get; private set; } = last?.State ?? createEmpty();
+
+    /// <summary>While this is true, all calls but queries wait.</summary>
+    public Func<bool> IsDiskFull { get; init; } = static () => false;
+
+    public bool WaitsForDiskSpace { get; private set; }
 
     public ulong StateHash => State.StateHash;
 
@@ -61,7 +68,7 @@ internal sealed class SlowMachine<TResult>(
     public ValueTask<TResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
         RequireNoBatch("a query");
-        return CallAsync("a query", async () => State.Query(query), cancellationToken);
+        return CallAsync(Query, async () => State.Query(query), cancellationToken);
     }
 
     public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
@@ -121,6 +128,8 @@ internal sealed class SlowMachine<TResult>(
         try
         {
             await Task.Delay(drawDelay(), platform.Time, cancellationToken);
+            while (WaitsForDiskSpace = name != Query && IsDiskFull())
+                await Task.Delay(TimeSpan.FromMilliseconds(200), platform.Time, cancellationToken);
             var result = await work();
             await Task.Delay(drawDelay(), platform.Time, cancellationToken);
             return result;

@@ -27,6 +27,12 @@ internal sealed class StateGrowth(IProcessHeap? heap)
     /// <summary>Whether a command has run since the last survey.</summary>
     public bool HasChanged => _allocated != _surveyed;
 
+    /// <summary>The number of commands that have run on this server.</summary>
+    public long CommandsRun => _allocated.Commands;
+
+    /// <summary>How many of them the last survey has seen.</summary>
+    public long CommandsSurveyed => _surveyed.Commands;
+
     public void Add(in CallOutcome command)
     {
         _allocated = (_allocated.Commands + 1, _allocated.Bytes + command.GrowthBytes);

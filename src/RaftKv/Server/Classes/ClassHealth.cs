@@ -10,14 +10,12 @@ internal sealed partial class ClassHealth
     /// <summary>The name of the health check.</summary>
     public const string Check = "class";
 
-    private const int WarningPercent = 80;
-
     /// <summary>The least time between two lines about one method, because a caller may repeat a bad call.</summary>
     private static readonly TimeSpan _logInterval = TimeSpan.FromSeconds(1);
 
     private readonly Replica<KvResult> _replica;
     private readonly KvStateMachine _machine;
-    private readonly MemoryGuard _memory;
+    private readonly ClassRoom _room;
     private readonly TimeProvider _time;
     private readonly IHostedClass _class;
     private readonly ClassMembers _members;
@@ -31,12 +29,12 @@ internal sealed partial class ClassHealth
     private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
 
     public ClassHealth(
-        KvOptions options, Replica<KvResult> replica, KvStateMachine machine, MemoryGuard memory, ClassMembers members,
+        KvOptions options, Replica<KvResult> replica, KvStateMachine machine, ClassRoom room, ClassMembers members,
         TimeProvider time, ILogger log)
     {
         _replica = replica;
         _machine = machine;
-        _memory = memory;
+        _room = room;
         _time = time;
         _class = options.Class!;
         _members = members;
@@ -108,16 +106,6 @@ internal sealed partial class ClassHealth
             LogWarning(_log, warning);
     }
 
-    public string? MemoryWarning()
-    {
-        var share = (double)_machine.State.Memory.ClassBytes + _memory.FreeBytes;
-        return State.MemoryBytes < share * WarningPercent / 100
-            ? null
-            : $"{State.Name} takes {State.MemoryBytes >> 20} MiB of the {(long)share >> 20} MiB that the smallest "
-                + "member has for it. When they are full, only commands with [FreesMemory] are accepted"
-                + (State.Object.Size.LargestField is { } field ? $". Its largest part is the field {field}" : "");
-    }
-
     /// <summary>Returns a difference that all other members report. Then this leader is a suspect, too.</summary>
     private string? DifferenceOfAllOthers()
     {
@@ -170,9 +158,9 @@ internal sealed partial class ClassHealth
             LogFault(_log, OwnDifference!);
         if (State.Object.SnapshotProblem != _logged.SnapshotProblem && SnapshotFault is { } fault)
             LogFault(_log, fault);
-        var isShort = State.MemoryBytes == _logged.MemoryBytes ? _logged.IsShort : MemoryWarning() is not null;
-        if (isShort && !_logged.IsShort)
-            LogWarning(_log, MemoryWarning()!);
+        var isShort = State.MemoryBytes == _logged.MemoryBytes ? _logged.IsShort : _room.WarningOfSize is not null;
+        if (isShort && !_logged.IsShort && _room.WarningOfSize is { } shortage)
+            LogWarning(_log, shortage);
         _logged = (State.Version.Number, differs, State.Object.SnapshotProblem, State.MemoryBytes, isShort);
     }
 

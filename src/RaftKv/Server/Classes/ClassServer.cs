@@ -25,7 +25,7 @@ internal sealed class ClassServer : IDisposable
 
     public ClassServer(
         KvOptions options, Replica<KvResult> replica, KvStateMachine machine, NodePlatform platform, ReadGate reads,
-        Referral referral, LiveSettings settings, MemoryGuard memory, MemberChannels channels, KvProposer proposer,
+        Referral referral, LiveSettings settings, MemberChannels channels, KvProposer proposer,
         LeaderMaintenance maintenance, ClassRoom room)
     {
         _room = room;
@@ -41,7 +41,7 @@ internal sealed class ClassServer : IDisposable
         _obsolete = new ObsoleteEntries(replica, serving.AcceptsReplay);
         _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
         Clocks = new ClockMonitor(members, _time, replica.Raft.Options.ElectionTimeout, log);
-        Health = new ClassHealth(options, replica, machine, memory, members, _time, log);
+        Health = new ClassHealth(options, replica, machine, room, members, _time, log);
         Pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
         Leader = new ClassLeader(
             options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, Pauses, platform, log);
@@ -108,6 +108,7 @@ internal sealed class ClassServer : IDisposable
         Health.WarnOfVersion();
         _skipped.Check();
         nodeHealth.Add(ClassHealth.Check, () => Health.Fault ?? _skipped.Undecided);
+        nodeHealth.AddShared("memory", () => _room.Fault);
         nodeHealth.VoterFault = () => Health.FollowerFault ?? _skipped.Undecided;
     }
 
@@ -136,8 +137,7 @@ internal sealed class ClassServer : IDisposable
         var waiting = _class.Newest.Number > State.Version.Number
             ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
             : null;
-        string?[] warnings =
-            [Health.MemoryWarning(), _room.Warning, Health.ShadowWarning, Leader.Obstacle ?? waiting, Clocks.Warning];
+        string?[] warnings = [_room.Warning, Health.ShadowWarning, Leader.Obstacle ?? waiting, Clocks.Warning];
         return status with
         {
             ClassName = State.Name,

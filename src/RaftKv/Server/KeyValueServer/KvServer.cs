@@ -73,8 +73,12 @@ public sealed class KvServer : IDisposable
         var window = new LinkWindow(raft);
         var room = new LogRoom(replica, window);
         Queue = new WriteQueue(node, replica, window, room, () => Access);
+        var classRoom = options.Class is { Newest.Number: > 0 }
+            ? new ClassRoom(replica, machine, Memory, node.Memory, node.Heap, node.Platform)
+            : null;
         _proposer = new KvProposer(
-            replica, machine, lag, stamper, room, admission, warnings, Settings, refusals, referral, upgrades);
+            replica, machine, lag, stamper, room, admission, warnings, Settings, refusals, referral, upgrades,
+            classRoom);
         _requests = new RequestsInProgress(_proposer.ProposeAsync);
 
         // Maintenance, and the class that builds on it
@@ -84,11 +88,11 @@ public sealed class KvServer : IDisposable
             node.Platform.Logging.CreateLogger("RaftKv.Replica"));
         _maintenance = new LeaderMaintenance(
             replica, machine, Versions, _proposer, stamper, retention, comparison, Watches, time);
-        if (options.Class is { Newest.Number: > 0 })
+        if (classRoom is not null)
         {
             Class = new ClassServer(
-                options, replica, machine, node.Platform, Reads, referral, Settings, Memory, channels, _proposer,
-                _maintenance, new ClassRoom(raft, machine, Memory, node.Memory, node.Heap, node.Platform));
+                options, replica, machine, node.Platform, Reads, referral, Settings, channels, _proposer, _maintenance,
+                classRoom);
         }
 
         Removal = group == GroupId.First ? new RemovalCheck(replica, channels, time) : null;

@@ -32,7 +32,8 @@ internal sealed class FullStoreMonitor : IDisposable
 
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
-        if (result.Refusal?.Reason == KvReason.StoreFull && index > _lastAtStart)
+        // A class has room again without any change of its size, so its leader reports that by itself.
+        if (result.Refusal?.Reason == KvReason.StoreFull && index > _lastAtStart && command.Parts.Class is null)
             SetFullAt(DataBytes);
         else if (_fullAtBytes is { } bytes && (bytes != DataBytes || command.Operation == KvOperation.Compact))
             SetFullAt(null);

@@ -24,6 +24,9 @@ internal interface IReplicaOwner
     /// <summary>Names the call of the user's code behind which reads wait; <see langword="null"/>: none.</summary>
     string? WhyReadsWait => null;
 
+    /// <summary>Says that the user's code waits for disk space; <see langword="null"/> if it does not.</summary>
+    string? LackOfSpace => null;
+
     /// <summary>Waits until no call of the state machine runs any more. The replica has stopped by then.</summary>
     Task WaitForCallsAsync() => Task.CompletedTask;
 

@@ -14,6 +14,9 @@ public sealed partial class Replica<TResult>
     private static readonly ProposalOutcome<TResult> _machineBehind = new(
         ProposalStatus.Busy, default, NodeId.None, "the log grows faster than the state machine applies it");
 
+    private static readonly ProposalOutcome<TResult> _machineWaits =
+        new(ProposalStatus.Busy, default, NodeId.None, MachineDiskWait.Problem);
+
     private AsyncMachine<TResult>? Async => _machine as AsyncMachine<TResult>;
 
     /// <summary>Whether unapplied commands and their callers fill the memory of the leader's log.</summary>
@@ -24,6 +27,24 @@ public sealed partial class Replica<TResult>
     internal Task<(ReadOutcome Outcome, TResult? Answer)> QueryOrCancelAsync(
         ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
         Async?.Queries.AskAsync(this, query, cancellationToken) ?? QueryOnLoopAsync(query);
+
+    private void Attach(AsyncMachine<TResult> machine)
+    {
+        machine.BatchEnded = _inbox.ScheduleTurn;
+        // The results come from this server's machine, so its proposals have no answer before the disk has space.
+        machine.DiskWait.Waits += _pending.Deposed;
+        machine.DiskWait.Waits += new WaitingMachineLeader<TResult>(this, _peers.Others).TryHandOver;
+    }
+
+    /// <summary>Submits a command, and gives it up as soon as the machine waits for disk space.</summary>
+    private async Task<ProposalOutcome<TResult>> SubmitUnlessFullAsync(
+        MachineDiskWait disk, ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (disk.IsWaiting)
+            return _machineWaits;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(disk.Token, cancellationToken);
+        return await Submissions.SubmitAsync(command, timeout, either.Token);
+    }
 
     private async Task<(ReadOutcome Outcome, TResult? Answer)> QueryOnLoopAsync(ReadOnlyMemory<byte> query)
     {

@@ -30,6 +30,8 @@ public sealed partial class Replica<TResult>
     {
         if (WhyRefused(command) is { } problem)
             throw new ArgumentException(problem);
+        if (!HasStopped() && _raft.Role == Role.Leader && Async is { DiskWait.IsWaiting: true })
+            return Task.FromResult(_machineWaits);
         return !HasStopped() && AwaitsOwnElection ? ProposeAfterElectionAsync(command) : ProposeCheckedAsync(command);
     }
 
@@ -55,8 +57,8 @@ public sealed partial class Replica<TResult>
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         if (WhyRefused(command) is { } problem)
             throw new ArgumentException(problem);
-        return HasStopped()
-            ? Task.FromResult(Stopped<TResult>())
+        return HasStopped() ? Task.FromResult(Stopped<TResult>())
+            : Async is { } machine ? SubmitUnlessFullAsync(machine.DiskWait, command, timeout, cancellationToken)
             : Submissions.SubmitAsync(command, timeout, cancellationToken);
     }
 

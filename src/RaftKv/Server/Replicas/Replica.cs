@@ -92,7 +92,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _persister.MoveWanted = Storage.PlanMove;
         // The owner's parts use the replica, so it comes last.
         Owner = createOwner?.Invoke(this) ?? Async ?? IReplicaOwner.None;
-        Async?.BatchEnded = _inbox.ScheduleTurn;
+        if (Async is { } asynchronous)
+            Attach(asynchronous);
         space.Loaded();
         persister.Account.Add(Disk);
         _inbox.WakeAt(_raft.NextDeadline);

@@ -16,7 +16,7 @@ namespace RaftKv.Server;
 internal sealed class KvProposer(
     Replica<KvResult> replica, KvStateMachine machine, ApplyLagMonitor lag, CommandStamper stamper, LogRoom room,
     WriteAdmission admission, MemoryWarnings warnings, LiveSettings settings, RefusalCounts refusals, Referral referral,
-    UpgradeGates upgrades)
+    UpgradeGates upgrades, ClassRoom? classRoom)
 {
     private readonly BackgroundJob _noSpaceAlarm = new(replica.Background);
 
@@ -84,6 +84,7 @@ internal sealed class KvProposer(
             throw new InvariantViolationException(
                 "every command has a result", $"{command.Operation} was applied without one");
         var result = admission.Explain(command.Request, outcome.Result);
+        result = classRoom?.Explain(result) ?? result;
         warnings.WarnIfRefused(result);
         return new KvReply(result);
     }

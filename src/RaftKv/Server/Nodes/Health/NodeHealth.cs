@@ -23,6 +23,7 @@ internal sealed class NodeHealth : IDisposable
     private readonly DiskProbe _probe;
     private readonly HealthCheck _disk;
     private readonly List<(string Check, Func<string?> Fault)> _rules = [];
+    private readonly HashSet<string> _sharedChecks = [];
     private readonly List<Func<string?>> _warnings = [];
     private Dictionary<IReplica, ReplicaHealth> _replicas = [];
 
@@ -102,6 +103,13 @@ internal sealed class NodeHealth : IDisposable
     /// <param name="fault">Returns what is wrong and what to do; <see langword="null"/> if all is well.</param>
     public void Add(string check, Func<string?> fault) => _rules.Add((check, fault));
 
+    /// <summary>Adds a check for a problem of the whole cluster; see <see cref="HealthResult.IsShared"/>.</summary>
+    public void AddShared(string check, Func<string?> fault)
+    {
+        _sharedChecks.Add(check);
+        Add(check, fault);
+    }
+
     /// <summary>Adds a source of <see cref="Warnings"/>. It returns <see langword="null"/> if all is well.</summary>
     public void AddWarning(Func<string?> warning) => _warnings.Add(warning);
 
@@ -117,7 +125,8 @@ internal sealed class NodeHealth : IDisposable
         return new HealthReport(
         [
             First("data", replicas.Select(replica => replica.Data)),
-            .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(faults => First(faults.Key, faults)),
+            .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault())
+                .Select(faults => First(faults.Key, faults) with { IsShared = _sharedChecks.Contains(faults.Key) }),
             JudgeDisk(await disk),
             First("linearizable_read", replicas.Select(replica => replica.Read)),
             First("commit", replicas.Select(replica => replica.Commit)),

@@ -21,10 +21,14 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
         _machine = machine;
         _time = platform.Time;
         _calls = new MachineCalls(platform);
-        Queries = new AsyncQueries<TResult>(machine, _calls);
+        DiskWait = new MachineDiskWait(() => machine.WaitsForDiskSpace, _calls, platform);
+        _calls.Began += DiskWait.Watch;
+        Queries = new AsyncQueries<TResult>(machine, _calls, DiskWait);
     }
 
     public AsyncQueries<TResult> Queries { get; }
+
+    public MachineDiskWait DiskWait { get; }
 
     /// <summary>Called when a batch has ended, so that the replica fetches its results.</summary>
     public Action BatchEnded { get; set; } = static () => { };
@@ -41,6 +45,8 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
 
     public string? WhyReadsWait =>
         IsWorkerBusy ? "the state machine still catches up, or a slow command or query holds it up" : null;
+
+    public string? LackOfSpace => DiskWait.IsWaiting ? MachineDiskWait.Problem : null;
 
     /// <summary>Makes a restore wait until the stream of the last cut is no longer read.</summary>
     public bool HoldsOneState => true;
@@ -111,6 +117,7 @@ internal sealed class AsyncMachine<TResult> : IStateMachine<TResult>, IAppliesIn
     public void Close()
     {
         _calls.Close();
+        DiskWait.Close();
         _restore?.Abort();
         _cut?.Dispose();
     }

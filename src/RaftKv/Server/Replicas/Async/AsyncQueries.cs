@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 /// Answers the queries of an <see cref="IAsyncStateMachine{TResult}"/>. A query joins the calls after its read barrier.
 /// All calls before it apply only committed entries, so its answer is linearizable however long it waits.
 /// </summary>
-internal sealed class AsyncQueries<TResult>(IAsyncStateMachine<TResult> machine, MachineCalls calls)
+internal sealed class AsyncQueries<TResult>(IAsyncStateMachine<TResult> machine, MachineCalls calls, MachineDiskWait disk)
 {
     /// <summary>The approximate memory of a waiting query without its bytes.</summary>
     private const int OverheadBytes = 1024;
@@ -17,24 +17,33 @@ internal sealed class AsyncQueries<TResult>(IAsyncStateMachine<TResult> machine,
     private int _count;
     private long _bytes;
 
-    /// <summary>Answers a query, or Busy if the waiting ones take half as much memory as the log may.</summary>
+    /// <summary>
+    /// Answers a query. The answer is Busy if the waiting ones take half as much memory as the log may, or if the
+    /// machine waits for disk space.
+    /// </summary>
     public async Task<(ReadOutcome Outcome, TResult? Answer)> AskAsync(
         Replica<TResult> replica, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
         var limitBytes = Math.Max(LeastLimitBytes, replica.Snapshots.MaxLogBytes / 2);
-        if (_count >= replica.Raft.Options.MaxWaitingReads || _bytes >= limitBytes)
+        if (_count >= replica.Raft.Options.MaxWaitingReads || _bytes >= limitBytes || disk.IsWaiting)
             return (new ReadOutcome(ReadStatus.Busy, replica.Raft.Leader), default);
 
         var barrier = replica.ReadAsync();
+        var diskFull = disk.Token;
         _count++;
         _bytes += query.Length + OverheadBytes;
         try
         {
-            var outcome = await barrier;
+            var outcome = await barrier.WaitAsync(diskFull);
             if (outcome.Status != ReadStatus.Ready)
                 return (outcome, default);
-            var (isAnswered, answer) = await calls.EnqueueAsync(() => RunAsync(query, cancellationToken));
+            var (isAnswered, answer) = await calls.EnqueueAsync(() => RunAsync(query, cancellationToken))
+                .WaitAsync(diskFull);
             return (isAnswered ? outcome : new ReadOutcome(ReadStatus.NoLeader, NodeId.None), answer);
+        }
+        catch (OperationCanceledException ended) when (ended.CancellationToken == diskFull)
+        {
+            return (new ReadOutcome(ReadStatus.Busy, replica.Raft.Leader), default);
         }
         finally
         {

@@ -29,6 +29,13 @@ public interface IAsyncStateMachine<TResult>
     ulong StateHash => 0;
 
     /// <summary>
+    /// Whether the running call waits, because the machine's own files have met a full disk. The server then hands its
+    /// leadership over, fails its health check, and answers its callers at once, so that they try another server. It
+    /// reads this on its loop during a call, so the answer must be quick, and safe for any thread.
+    /// </summary>
+    bool WaitsForDiskSpace => false;
+
+    /// <summary>
     /// Makes the state empty, and deletes any of its files that are still on the disk. This is the first call at each
     /// start. The newest snapshot and the log then rebuild the state.
     /// </summary>

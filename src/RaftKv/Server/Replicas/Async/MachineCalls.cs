@@ -14,13 +14,18 @@ internal sealed class MachineCalls(NodePlatform platform)
     private readonly Queue<Func<Task>> _waiting = [];
     private readonly CancellationTokenSource _stopping = new();
     private ExceptionDispatchInfo? _failure;
-    private bool _isRunning;
+
+    /// <summary>Raised when a step begins after a pause.</summary>
+    public event Action? Began;
 
     public NodeLoop Loop => platform.Loop;
 
     public CancellationToken Stopping => _stopping.Token;
 
     public bool IsClosed { get; private set; }
+
+    /// <summary>Whether a step runs, or waits for its turn.</summary>
+    public bool IsRunning { get; private set; }
 
     /// <summary>False after the stop, and after a failure that may have left the state half changed.</summary>
     public bool IsUsable => !IsClosed && _failure is null;
@@ -30,7 +35,7 @@ internal sealed class MachineCalls(NodePlatform platform)
     {
         var done = new TaskCompletionSource<T>();
         _waiting.Enqueue(RunAsync);
-        if (!_isRunning)
+        if (!IsRunning)
             RunWaiting();
         return done.Task;
 
@@ -118,9 +123,10 @@ internal sealed class MachineCalls(NodePlatform platform)
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
     private async void RunWaiting()
     {
-        _isRunning = true;
+        IsRunning = true;
+        Began?.Invoke();
         while (_waiting.TryDequeue(out var next))
             await next();
-        _isRunning = false;
+        IsRunning = false;
     }
 }

@@ -221,6 +221,7 @@ internal sealed class ReplicaCondition
         return _raft.IsWithdrawn ? ConditionCause.LostFiles
             : _raft.IsRemoved || (_raft.IsBlank && _raft.Leader == NodeId.None) ? ConditionCause.NoMember
             : _replica.Disk.Wait is not null || _replica.Disk.IsLogFull ? ConditionCause.DiskFull
+            : _replica.Owner.LackOfSpace is not null ? ConditionCause.DiskFull
             : _raft.DiskDelay(now) >= Timeout ? ConditionCause.DiskHangs
             : _raft.Leader == NodeId.None ? ConditionCause.NoLeader
             : IsCutOff(now) ? ConditionCause.LeaderUnreachable
