@@ -33,4 +33,19 @@ public sealed class SnapshotTests : IDisposable
         await copy.RestoreAsync(snapshot, default);
         Assert.Equal(new Account(10, 1), await copy.QueryAsync("alice"u8.ToArray(), default));
     }
+
+    [Fact]
+    public async Task SqliteKeepsItsLockAfterACut()
+    {
+        var path = Path.Combine(_folder.FullName, "locked.db");
+        using var ledger = new Ledger(path);
+        await ledger.ClearAsync(default);
+
+        await (await ledger.CutAsync(default)).DisposeAsync();
+
+        var descriptors = new DirectoryInfo("/proc/self/fd").GetFiles().Where(link => link.LinkTarget == path);
+        Assert.Contains(
+            descriptors,
+            link => File.ReadAllText($"/proc/self/fdinfo/{link.Name}").Contains("POSIX", StringComparison.Ordinal));
+    }
 }

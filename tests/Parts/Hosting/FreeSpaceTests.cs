@@ -33,6 +33,33 @@ public sealed class FreeSpaceTests
         Assert.Equal(isOfOtherUser, FreeSpace.IsReserveOfOtherUser(mounts, directory));
     }
 
+    [Theory]
+    [InlineData(MiB, 4096)]
+    [InlineData(4096, 0)]
+    public void The_unit_is_the_block_and_not_the_size_of_a_transfer(long transferBytes, long blockBytes)
+    {
+        var figures = new Volume.LinuxFigures
+        {
+            TransferBytes = transferBytes,
+            BlockBytes = blockBytes,
+            Blocks = 25_600,
+            FreeBlocks = 2_560,
+            AvailableBlocks = 256,
+        };
+
+        Assert.Equal(new Volume(VolumeKind.Unknown, 100 * MiB, 10 * MiB, MiB), figures.ToVolume());
+    }
+
+    [Fact]
+    public void An_ordinary_disk_has_the_size_that_the_runtime_reports()
+    {
+        var volume = Volume.Of(Path.GetTempPath());
+
+        Assert.Equal(new DriveInfo(Path.GetTempPath()).TotalSize, volume.TotalBytes);
+        Assert.InRange(volume.AvailableBytes, 1, volume.FreeBytes);
+        Assert.InRange(volume.FreeBytes, 1, volume.TotalBytes);
+    }
+
     [LinuxFact]
     public void A_file_system_without_a_size_is_not_full() =>
         Assert.Equal(FreeSpace.Unknown, new FreeSpace("/proc").Measure());

@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Scheduling;
+using RaftKv.Storage;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server.Entries;
@@ -53,11 +54,82 @@ public sealed class SharedHeapTests
         await FillAsync(lab);
 
         Assert.InRange(UsedPercent, 5, 15);
-        var warnings = (await lab.StatusAsync(1)).Warnings;
-        Assert.Contains(warnings, text => text.Contains("heap is nearly full", StringComparison.Ordinal));
+        Assert.Contains("the heap of node 1 is nearly full", Assert.Single((await lab.StatusAsync(1)).Faults));
         _cacheBytes = 0;
+        Assert.Empty((await lab.StatusAsync(1)).Faults);
         await FillAsync(lab);
         Assert.InRange(UsedPercent, 28, 36);
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_class_that_keeps_its_size_goes_on_beside_a_new_cache(bool restarts) => Rig.Run(async rig =>
+    {
+        var lab = await StartAsync(rig, Entry.ClassHost);
+        await AddAsync(lab, count: 40);
+
+        _cacheBytes = HeapBytes * 8L / 10;
+        if (restarts)
+        {
+            await lab.StopAsync(1);
+            await lab.StartAsync(1, FirstStart.Refused);
+        }
+
+        for (var i = 0; i < 30; i++)
+        {
+            await lab.WriteAsync(_text);
+            await rig.SleepAsync(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.InRange(UsedPercent, 10, 20);
+        Assert.InRange(await FillAsync(lab), 40, 55);
+    });
+
+    [Fact]
+    public void A_warning_comes_before_the_limit_that_a_cache_sets() => Rig.Run(async rig =>
+    {
+        _cacheBytes = HeapBytes * 6L / 10;
+        var lab = await StartAsync(rig, Entry.ClassHost);
+
+        IReadOnlyList<string> warnings;
+        while ((warnings = (await lab.StatusAsync(1)).Warnings).Count == 0)
+        {
+            await AddAsync(lab, count: 1);
+            await rig.SleepAsync(TimeSpan.FromSeconds(15));
+        }
+
+        // The cache leaves the class 15 % of the heap.
+        Assert.Contains("that the other objects in the heap of node 1 leave to it", Assert.Single(warnings));
+        Assert.InRange(UsedPercent, 11, 13);
+    });
+
+    [Fact]
+    public void The_refusal_and_the_health_name_the_follower_whose_heap_is_full() => Rig.Run(async rig =>
+    {
+        var liveBytes = new List<long>();
+        var lab = new EntryLab(rig, Entry.ClassHost)
+        {
+            Adapt = platform =>
+            {
+                var number = liveBytes.Count;
+                liveBytes.Add(0);
+                return platform with { Memory = new MemoryBudget(HeapBytes), LiveHeapBytes = _ => liveBytes[number] };
+            },
+        };
+        await lab.FoundAsync();
+        var leader = lab[1].Raft.Leader.Value;
+        var full = (leader % 3) + 1;
+        liveBytes[full - 1] = HeapBytes;
+        await rig.SleepAsync(TimeSpan.FromSeconds(5));
+
+        var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => AddAsync(lab, count: 50));
+
+        var cause = $"the heap of node {full} is nearly full";
+        Assert.Contains(cause, refusal.Message);
+        var readiness = (await lab.Hosted[leader].Node.Health.CheckAsync()).ForReadiness();
+        Assert.True(readiness.IsHealthy);
+        Assert.Contains(cause, Assert.Single(readiness.SharedProblems));
     });
 
     [Theory]
@@ -109,6 +181,14 @@ public sealed class SharedHeapTests
 
         Assert.InRange(longestBytes, 2 * LogBytes / labs.Count, LogBytes);
     });
+
+    private static async Task AddAsync(EntryLab lab, int count)
+    {
+        await using var clerk = lab.NewClerk();
+        var text = _text;
+        for (var i = 0; i < count; i++)
+            await new ReplicatedClient<Notes>(clerk).CallAsync(notes => notes.Add(text));
+    }
 
     /// <returns>The number of notes.</returns>
     private static async Task<int> FillAsync(EntryLab lab)
