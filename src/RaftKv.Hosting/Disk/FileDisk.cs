@@ -166,7 +166,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
 
     /// <summary>Creates an empty file that is deleted when it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
-        PathOf($"values-{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing);
+        PathOf($"values-{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing, _volume);
 
     /// <summary>Outdates all copies of a separate log and its data directory, because the node has started.</summary>
     public ValueTask BeginStageAsync() => _thread.RunAsync(BeginStage);

@@ -8,13 +8,17 @@ namespace RaftKv.Hosting.Disk;
 /// and then an operation takes less time than a change of threads. It is deleted when it is closed, and after a crash
 /// when the node starts again.
 /// </summary>
-internal sealed class ScratchFile(string path, TaskScheduler? freeing = null) : IScratchFile
+internal sealed class ScratchFile(string path, TaskScheduler? freeing = null, VolumeKind volume = VolumeKind.Unknown)
+    : IScratchFile
 {
     /// <summary>The block of common file systems.</summary>
     private const int BlockBytes = 4096;
 
+    private const long HoleBytes = 16 << 20;
+
     private readonly FileStream _file = PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose);
     private readonly WriteBehind? _behind = UnixFile.CanWriteBack ? new(path, UnixFile.WriteBack) : null;
+    private long _length;
 
     private SafeFileHandle Handle => _file.SafeFileHandle;
 
@@ -34,6 +38,13 @@ internal sealed class ScratchFile(string path, TaskScheduler? freeing = null) : 
     /// <inheritdoc/>
     public void Write(long offset, ReadOnlySpan<byte> data)
     {
+        // XFS makes no Preallocation for a write into a hole. Freeing one would make the loop wait for the disk.
+        if (volume == VolumeKind.Xfs && offset + data.Length >= _length)
+        {
+            RandomAccess.SetLength(Handle, offset + data.Length + HoleBytes);
+            _length = offset + data.Length + HoleBytes;
+        }
+
         RandomAccess.Write(Handle, data, offset);
         _behind?.Note(offset, data.Length);
     }
