@@ -3,6 +3,7 @@ using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Scheduling;
+using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;
 
@@ -120,6 +121,7 @@ public sealed class SharedHeapTests
         await lab.FoundAsync();
         var leader = lab[1].Raft.Leader.Value;
         var full = (leader % 3) + 1;
+        Assert.Empty((await ReadinessAsync()).SharedProblems);
         liveBytes[full - 1] = HeapBytes;
         await rig.SleepAsync(TimeSpan.FromSeconds(5));
 
@@ -127,9 +129,11 @@ public sealed class SharedHeapTests
 
         var cause = $"the heap of node {full} is nearly full";
         Assert.Contains(cause, refusal.Message);
-        var readiness = (await lab.Hosted[leader].Node.Health.CheckAsync()).ForReadiness();
+        var readiness = await ReadinessAsync();
         Assert.True(readiness.IsHealthy);
         Assert.Contains(cause, Assert.Single(readiness.SharedProblems));
+
+        async Task<HealthReport> ReadinessAsync() => (await lab.Hosted[leader].Node.Health.CheckAsync()).ForReadiness();
     });
 
     [Theory]

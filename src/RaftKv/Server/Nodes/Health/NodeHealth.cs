@@ -125,8 +125,7 @@ internal sealed class NodeHealth : IDisposable
         return new HealthReport(
         [
             First("data", replicas.Select(replica => replica.Data)),
-            .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault())
-                .Select(faults => First(faults.Key, faults) with { IsShared = _sharedChecks.Contains(faults.Key) }),
+            .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(JudgeRules),
             JudgeDisk(await disk),
             First("linearizable_read", replicas.Select(replica => replica.Read)),
             First("commit", replicas.Select(replica => replica.Commit)),
@@ -151,6 +150,12 @@ internal sealed class NodeHealth : IDisposable
 
     private static bool Differs(string stored, string configured) =>
         !stored.Equals(configured, StringComparison.OrdinalIgnoreCase);
+
+    private HealthResult JudgeRules(IGrouping<string, string?> faults)
+    {
+        var result = First(faults.Key, faults);
+        return result with { IsShared = result.Problem is not null && _sharedChecks.Contains(result.Check) };
+    }
 
     /// <remarks>The probe's own file needs space, too, so its failure adds nothing to a lack of space.</remarks>
     private HealthResult JudgeDisk(string? problemOfProbe) => Space.Fault is { } lack
