@@ -117,7 +117,8 @@ internal sealed class EmbeddedCluster
         if (_settings.Entry == EmbeddedEntry.Class)
         {
             Ask(
-                Client, "a query", async clerk => read.Value = await EmbeddedClass.ReadAsync(clerk, key), group, program);
+                Client, "a query", async clerk => read.Value = await EmbeddedClass.ReadAsync(clerk, key), group,
+                program);
             return read.Value;
         }
 

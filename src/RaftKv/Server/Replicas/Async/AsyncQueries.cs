@@ -6,7 +6,8 @@ namespace RaftKv.Server;
 /// Answers the queries of an <see cref="IAsyncStateMachine{TResult}"/>. A query joins the calls after its read barrier.
 /// All calls before it apply only committed entries, so its answer is linearizable however long it waits.
 /// </summary>
-internal sealed class AsyncQueries<TResult>(IAsyncStateMachine<TResult> machine, MachineCalls calls, MachineDiskWait disk)
+internal sealed class AsyncQueries<TResult>(
+    IAsyncStateMachine<TResult> machine, MachineCalls calls, MachineDiskWait disk)
 {
     /// <summary>The approximate memory of a waiting query without its bytes.</summary>
     private const int OverheadBytes = 1024;
