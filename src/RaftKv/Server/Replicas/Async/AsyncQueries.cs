@@ -29,22 +29,33 @@ internal sealed class AsyncQueries<TResult>(
         if (_count >= replica.Raft.Options.MaxWaitingReads || _bytes >= limitBytes || disk.IsWaiting)
             return (new ReadOutcome(ReadStatus.Busy, replica.Raft.Leader), default);
 
+        var answering = AnswerAsync(replica, query, cancellationToken);
+        return answering.IsCompleted || await EndsBeforeDiskIsFullAsync(answering)
+            ? await answering
+            : (new ReadOutcome(ReadStatus.Busy, replica.Raft.Leader), default);
+    }
+
+    private async Task<bool> EndsBeforeDiskIsFullAsync(Task work)
+    {
+        var first = new TaskCompletionSource<bool>();
+        using var full = disk.Token.Register(() => first.TrySetResult(false));
+        work.GetAwaiter().OnCompleted(() => first.TrySetResult(true));
+        return await first.Task;
+    }
+
+    private async Task<(ReadOutcome Outcome, TResult? Answer)> AnswerAsync(
+        Replica<TResult> replica, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    {
         var barrier = replica.ReadAsync();
-        var diskFull = disk.Token;
         _count++;
         _bytes += query.Length + OverheadBytes;
         try
         {
-            var outcome = await barrier.WaitAsync(diskFull);
+            var outcome = await barrier;
             if (outcome.Status != ReadStatus.Ready)
                 return (outcome, default);
-            var (isAnswered, answer) = await calls.EnqueueAsync(() => RunAsync(query, cancellationToken))
-                .WaitAsync(diskFull);
+            var (isAnswered, answer) = await calls.EnqueueAsync(() => RunAsync(query, cancellationToken));
             return (isAnswered ? outcome : new ReadOutcome(ReadStatus.NoLeader, NodeId.None), answer);
-        }
-        catch (OperationCanceledException ended) when (ended.CancellationToken == diskFull)
-        {
-            return (new ReadOutcome(ReadStatus.Busy, replica.Raft.Leader), default);
         }
         finally
         {
