@@ -142,6 +142,7 @@ internal sealed class ClassServer : IDisposable
         {
             ClassName = State.Name,
             ClassVersion = State.Version.Number,
+            Faults = _room.FaultOfHeap is { } fault ? [.. status.Faults, fault] : status.Faults,
             Warnings = [.. status.Warnings, .. warnings.OfType<string>(), .. Health.Warnings],
         };
     }

@@ -77,7 +77,8 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
-        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).Append(Space.Fault).OfType<string>(),
+        .. _rules.Where(rule => !_sharedChecks.Contains(rule.Check)).Select(rule => rule.Fault())
+            .Prepend(_node.Files.Loss).Append(Space.Fault).OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 
@@ -103,7 +104,7 @@ internal sealed class NodeHealth : IDisposable
     /// <param name="fault">Returns what is wrong and what to do; <see langword="null"/> if all is well.</param>
     public void Add(string check, Func<string?> fault) => _rules.Add((check, fault));
 
-    /// <summary>Adds a check for a problem of the whole cluster; see <see cref="HealthResult.IsShared"/>.</summary>
+    /// <summary>Adds a check for a problem of the whole cluster. It is none of this node's <see cref="Faults"/>.</summary>
     public void AddShared(string check, Func<string?> fault)
     {
         _sharedChecks.Add(check);
