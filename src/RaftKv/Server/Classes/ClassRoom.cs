@@ -38,7 +38,7 @@ internal sealed partial class ClassRoom(
             : $"{State.Name} has grown while the heap of {_shortage!.Member.Name} is nearly full, so only commands "
                 + $"with [FreesMemory] are accepted. {Advice}";
 
-    /// <summary>The <see cref="Fault"/> if a member's heap is its cause. The status only warns of a full share.</summary>
+    /// <summary>The <see cref="Fault"/>, if its cause is a member's heap and not the class's share.</summary>
     public string? FaultOfHeap => memory.FreeBytes > 0 ? Fault : null;
 
     /// <summary>Says that the class is near the limit in force; <see langword="null"/> if it is not.</summary>

@@ -104,7 +104,7 @@ internal sealed class NodeHealth : IDisposable
     /// <param name="fault">Returns what is wrong and what to do; <see langword="null"/> if all is well.</param>
     public void Add(string check, Func<string?> fault) => _rules.Add((check, fault));
 
-    /// <summary>Adds a check for a problem of the whole cluster. It is none of this node's <see cref="Faults"/>.</summary>
+    /// <summary>Adds a check for a problem of the whole cluster. <see cref="Faults"/> leaves it out.</summary>
     public void AddShared(string check, Func<string?> fault)
     {
         _sharedChecks.Add(check);
