@@ -22,6 +22,8 @@ internal sealed class SlowMachine<TResult>(
     SlowMachine<TResult>? last, Func<IStateMachine<TResult>> createEmpty, NodePlatform platform,
     Func<TimeSpan> drawDelay) : IAsyncStateMachine<TResult>, IDisposable
 {
+    private const string Query = "a query";
+
     private LogIndex _applied = last?._applied ?? LogIndex.Zero;
     private string? _runningCall;
     private bool _hasOpenCut;
@@ -31,6 +33,11 @@ internal sealed class SlowMachine<TResult>(
 
     /// <summary>Called for each command that is not the first of its batch.</summary>
     public Action? BatchGrows { get; init; }
+
+    /// <summary>While this is true, all calls but queries wait.</summary>
+    public Func<bool> IsDiskFull { get; init; } = static () => false;
+
+    public bool WaitsForDiskSpace { get; private set; }
 
     public ulong StateHash => State.StateHash;
 
@@ -64,7 +71,7 @@ internal sealed class SlowMachine<TResult>(
     public ValueTask<TResult> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
         RequireNoBatch("a query");
-        return CallAsync("a query", async () => State.Query(query), cancellationToken);
+        return CallAsync(Query, async () => State.Query(query), cancellationToken);
     }
 
     public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
@@ -126,6 +133,8 @@ internal sealed class SlowMachine<TResult>(
         try
         {
             await Task.Delay(drawDelay(), platform.Time, cancellationToken);
+            while (WaitsForDiskSpace = name != Query && IsDiskFull())
+                await Task.Delay(TimeSpan.FromMilliseconds(200), platform.Time, cancellationToken);
             var result = await work();
             await Task.Delay(drawDelay(), platform.Time, cancellationToken);
             return result;

@@ -27,6 +27,9 @@ internal interface IReplicaMachine<TResult>
     /// <summary>Whether the state is ahead of the last result that the replica has taken.</summary>
     bool IsApplying { get; }
 
+    /// <summary>Tells when the machine waits for disk space; <see langword="null"/> if it cannot wait.</summary>
+    MachineDiskWait? DiskWait { get; }
+
     /// <summary>The owner of a replica that runs for this machine alone.</summary>
     IReplicaOwner Owner { get; }
 

@@ -19,6 +19,8 @@ internal sealed class LoopMachine<TResult>(IStateMachine<TResult> machine) : IRe
 
     public bool IsApplying => _slices is { IsApplying: true };
 
+    public MachineDiskWait? DiskWait => null;
+
     public IReplicaOwner Owner => IReplicaOwner.None;
 
     public string? WhyUnreadable(ReadOnlyMemory<byte> command) => machine.WhyUnreadable(command);

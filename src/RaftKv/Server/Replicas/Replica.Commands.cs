@@ -32,6 +32,8 @@ public sealed partial class Replica<TResult>
     {
         if (WhyRefused(command) is { } problem)
             throw new ArgumentException(problem);
+        if (!HasStopped() && _raft.Role == Role.Leader && _machine.DiskWait is { IsWaiting: true })
+            return Task.FromResult(_machineWaits);
         return !HasStopped() && AwaitsOwnElection ? ProposeAfterElectionAsync(command) : ProposeCheckedAsync(command);
     }
 
@@ -57,9 +59,19 @@ public sealed partial class Replica<TResult>
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
         if (WhyRefused(command) is { } problem)
             throw new ArgumentException(problem);
-        return HasStopped()
-            ? Task.FromResult(Stopped<TResult>())
+        return HasStopped() ? Task.FromResult(Stopped<TResult>())
+            : _machine.DiskWait is { } disk ? SubmitUnlessFullAsync(disk, command, timeout, cancellationToken)
             : Submissions.SubmitAsync(command, timeout, cancellationToken);
+    }
+
+    /// <summary>Submits a command, and gives it up as soon as the machine waits for disk space.</summary>
+    private async Task<ProposalOutcome<TResult>> SubmitUnlessFullAsync(
+        MachineDiskWait disk, ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (disk.IsWaiting)
+            return _machineWaits;
+        using var either = CancellationTokenSource.CreateLinkedTokenSource(disk.Token, cancellationToken);
+        return await Submissions.SubmitAsync(command, timeout, either.Token);
     }
 
     /// <summary>Proposes a command that is known to be readable and small enough.</summary>

@@ -26,6 +26,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private static readonly ProposalOutcome<TResult> _machineBehind = new(
         ProposalStatus.Busy, default, NodeId.None, "the log grows faster than the state machine applies it");
 
+    private static readonly ProposalOutcome<TResult> _machineWaits =
+        new(ProposalStatus.Busy, default, NodeId.None, MachineDiskWait.Problem);
+
     private static readonly ProposalOutcome<TResult> _logTooLong = new(
         ProposalStatus.Busy, default, NodeId.None, "the log grows faster than snapshots are saved");
 
@@ -105,6 +108,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _persister.MoveWanted = Storage.PlanMove;
         // The owner's parts use the replica, so it comes last.
         Owner = createOwner?.Invoke(this) ?? machine.Owner;
+        // The results come from this server's machine, so its proposals have no answer before the disk has space.
+        machine.DiskWait?.Waits += _pending.Deposed;
+        machine.DiskWait?.Waits += new WaitingMachineLeader<TResult>(this, peers.Others).TryHandOver;
         space.Loaded();
         persister.Account.Add(Disk);
         _inbox.WakeAt(_raft.NextDeadline);

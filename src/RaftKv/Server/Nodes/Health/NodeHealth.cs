@@ -23,6 +23,7 @@ internal sealed class NodeHealth : IDisposable
     private readonly DiskProbe _probe;
     private readonly HealthCheck _disk;
     private readonly List<(string Check, Func<string?> Fault)> _rules = [];
+    private readonly HashSet<string> _sharedChecks = [];
     private readonly List<Func<string?>> _warnings = [];
     private Dictionary<IReplica, ReplicaHealth> _replicas = [];
 
@@ -76,7 +77,8 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
-        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).Append(Space.Fault).OfType<string>(),
+        .. _rules.Where(rule => !_sharedChecks.Contains(rule.Check)).Select(rule => rule.Fault())
+            .Prepend(_node.Files.Loss).Append(Space.Fault).OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 
@@ -102,6 +104,13 @@ internal sealed class NodeHealth : IDisposable
     /// <param name="fault">Returns what is wrong and what to do; <see langword="null"/> if all is well.</param>
     public void Add(string check, Func<string?> fault) => _rules.Add((check, fault));
 
+    /// <summary>Adds a check for a problem of the whole cluster. <see cref="Faults"/> leaves it out.</summary>
+    public void AddShared(string check, Func<string?> fault)
+    {
+        _sharedChecks.Add(check);
+        Add(check, fault);
+    }
+
     /// <summary>Adds a source of <see cref="Warnings"/>. It returns <see langword="null"/> if all is well.</summary>
     public void AddWarning(Func<string?> warning) => _warnings.Add(warning);
 
@@ -117,7 +126,7 @@ internal sealed class NodeHealth : IDisposable
         return new HealthReport(
         [
             First("data", replicas.Select(replica => replica.Data)),
-            .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(faults => First(faults.Key, faults)),
+            .. _rules.GroupBy(rule => rule.Check, rule => rule.Fault()).Select(JudgeRules),
             JudgeDisk(await disk),
             First("linearizable_read", replicas.Select(replica => replica.Read)),
             First("commit", replicas.Select(replica => replica.Commit)),
@@ -142,6 +151,12 @@ internal sealed class NodeHealth : IDisposable
 
     private static bool Differs(string stored, string configured) =>
         !stored.Equals(configured, StringComparison.OrdinalIgnoreCase);
+
+    private HealthResult JudgeRules(IGrouping<string, string?> faults)
+    {
+        var result = First(faults.Key, faults);
+        return result with { IsShared = result.Problem is not null && _sharedChecks.Contains(result.Check) };
+    }
 
     /// <remarks>The probe's own file needs space, too, so its failure adds nothing to a lack of space.</remarks>
     private HealthResult JudgeDisk(string? problemOfProbe) => Space.Fault is { } lack

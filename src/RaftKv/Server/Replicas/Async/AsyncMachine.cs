@@ -22,7 +22,9 @@ internal sealed class AsyncMachine<TResult> : IReplicaMachine<TResult>, IReplica
         _machine = machine;
         _time = platform.Time;
         _calls = new MachineCalls(platform);
-        _queries = new AsyncQueries<TResult>(machine, _calls);
+        DiskWait = new MachineDiskWait(() => machine.WaitsForDiskSpace, _calls, platform);
+        _calls.Began += DiskWait.Watch;
+        _queries = new AsyncQueries<TResult>(machine, _calls, DiskWait);
     }
 
     public bool CanCutChanges => false;
@@ -30,6 +32,8 @@ internal sealed class AsyncMachine<TResult> : IReplicaMachine<TResult>, IReplica
     public bool RunsOffLoop => true;
 
     public IReplicaOwner Owner => this;
+
+    public MachineDiskWait DiskWait { get; }
 
     /// <summary>The size after the last change. The machine itself may be in the middle of the next one.</summary>
     public long StateBytes { get; private set; }
@@ -43,6 +47,8 @@ internal sealed class AsyncMachine<TResult> : IReplicaMachine<TResult>, IReplica
 
     public string? WhyReadsWait =>
         IsWorkerBusy ? "the state machine still catches up, or a slow command or query holds it up" : null;
+
+    public string? LackOfSpace => DiskWait.IsWaiting ? MachineDiskWait.Problem : null;
 
     /// <summary>Makes a restore wait until the stream of the last cut is no longer read.</summary>
     public bool HoldsOneState => true;
@@ -106,6 +112,7 @@ internal sealed class AsyncMachine<TResult> : IReplicaMachine<TResult>, IReplica
     public void Close()
     {
         _calls.Close();
+        DiskWait.Close();
         _restore?.Abort();
         _cut?.Dispose();
     }
