@@ -158,6 +158,9 @@ internal enum Situation
     /// <summary>A store has filled the disks of its members, and refuses to grow.</summary>
     StoreFillsDisks,
 
+    /// <summary>Another program has filled the disks of a store, and has freed them again.</summary>
+    DiskShortagePasses,
+
     /// <summary>The cluster of a class grows from one server to three.</summary>
     ClassGrown,
 

@@ -14,9 +14,9 @@ using static RaftKv.Sim.Settings.FixedDiskSettings;
 namespace RaftKv.Sim.Seeds;
 
 /// <summary>
-/// Runs a seed on disks that never grow. Under faults, a client fills the store, overwrites it three times, and adds
-/// keys until it is refused. Then it deletes most of them, and writes again. <see cref="ExitCheck"/> fails the run if
-/// a member ends on its full disk.
+/// Runs a seed on disks that never grow. It begins with a <see cref="PassingShortage"/>. Under faults, a client then
+/// fills the store, overwrites it three times, and adds keys until it is refused. Then it deletes most of them, and
+/// writes again. <see cref="ExitCheck"/> fails the run if a member ends on its full disk.
 /// </summary>
 internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration configuration)
 {
@@ -40,6 +40,8 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     private bool _haveFaultsEnded;
 
     public SimCluster Cluster { get; } = new(run.World, configuration);
+
+    private bool HasShards => configuration.Shards > 0;
 
     public void Run()
     {
@@ -66,6 +68,8 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
 
     private void RunClient(FillingClient client)
     {
+        if (_settings.Shortage is not null)
+            new PassingShortage(_world, Cluster, client, configuration).Run();
         var lease = client.Require("a lease", KvRequest.GrantLease(TimeSpan.FromHours(1)))[0].Leases![0].Id;
         run.Inject([.. Faults()]);
         // A lost link may last as long as the faults do, and the client may need it to go on.
@@ -75,16 +79,17 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         Overfill(client);
         EndFaults();
         _world.Sleep(TimeoutsToSettle * configuration.ElectionTimeout);
-        Disarm();
         var refusal = Overfill(client);
         Require($"{refusal}".Contains("the disk of node", StringComparison.Ordinal), $"a full store says: {refusal}");
+        Require(!HasShards || !$"{refusal}".Contains("compact", StringComparison.Ordinal), $"shards say: {refusal}");
         Cluster.Situations.Reach(Situation.StoreFillsDisks);
 
         client.Require("a read", KvRequest.Get("k0000"));
         client.Require("a renewal", KvRequest.RenewLease(lease));
         client.Require("a revocation", KvRequest.RevokeLease(lease));
         client.DeleteFrom(Keys / 4, _settings.DeletesAtOnce);
-        client.Compact();
+        if (_settings.RaisesAlarms)
+            client.Compact();
         RequireWritesAgain(client);
         RequireConvergence(client);
     }
@@ -102,7 +107,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         var refusal = client.Put(key, key + 1);
         var keys = client.Keys.Count;
         Require(
-            refusal is null || (refusal.Reason is KvReason.StoreFull or KvReason.NoSpace && _disks.MayBeFullWith(keys)),
+            refusal is null || (refusal.Reason == KvReason.StoreFull && _disks.MayBeFullWith(keys)),
             $"with {keys} keys on disks of {_disks.BytesOfMajority} bytes, a write is refused: {refusal}");
         _writes += 2;
         if (_settings.RaisesAlarms && _writes % WritesPerCompaction == 0)
@@ -128,7 +133,6 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         {
             Require(attempt < TimeoutsToResume, $"after the deletions, the store still says: {refusal}");
             _world.Sleep(configuration.ElectionTimeout);
-            Disarm();
         }
 
         for (var key = 0; key < Keys / 2; key += 2)
@@ -148,7 +152,8 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         }
 
         Require(hasSettled, $"after the deletions, {Cluster.Unsettled()}; {Cluster.DescribeFollowers()}");
-        var keys = Cluster.Leaders.First().Server!.StateMachine.KeyCount;
+        var keys = Cluster.Current.Stores.Sum(store => Cluster.ServersOf(Cluster.Current.Groups[store])
+            .First(server => server.Replica.Raft.Role == Role.Leader).StateMachine.KeyCount);
         Require(keys == client.Keys.Count, $"the store has {keys} keys, but has acknowledged {client.Keys.Count}");
     }
 
@@ -157,25 +162,15 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     /// </summary>
     private void EnlargeDisksOnRequest()
     {
-        var stateBytes = Cluster.Leaders.FirstOrDefault()?.Server!.Replica.Disk.Share.NextBytes;
-        foreach (var machine in Cluster.Machines)
+        foreach (var servers in Cluster.Groups.Select(group => Cluster.ServersOf(group).ToList()))
         {
-            if (machine.Server is { Replica.Disk.CannotReceive: true } server
-                && server.Node.Files.Account.Balance.RoomFor(DiskUse.Reception) < stateBytes)
-                machine.Size.FixedBytes = ManualsDisks.WholeBytes;
+            var stateBytes = servers.Find(each => each.Replica.Raft.Role == Role.Leader)?.Replica.Disk.Share.NextBytes;
+            foreach (var server in servers.Where(each => each.Replica.Disk.CannotReceive))
+            {
+                if (server.Node.Files.Account.Balance.RoomFor(DiskUse.Reception) < stateBytes)
+                    Cluster.MachineOf(server).Size.FixedBytes = ManualsDisks.WholeBytes;
+            }
         }
-    }
-
-    private void Disarm()
-    {
-        foreach (var leader in Cluster.Leaders.ToArray())
-            leader.Post(DisarmAsync);
-    }
-
-    private static async Task DisarmAsync(KvServer leader)
-    {
-        foreach (var alarm in leader.StateMachine.Alarms.Raised)
-            await leader.ProposeAsync(new KvCommand(alarm.ToRequest(isRaised: false), default, new(1), new(1)));
     }
 
     private void GiveDisk(Machine machine)

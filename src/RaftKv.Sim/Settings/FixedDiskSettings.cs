@@ -21,7 +21,7 @@ internal sealed record FixedDiskSettings
     /// <summary>How many founders have a smaller disk than the manual asks for: none, one or all.</summary>
     public int SmallDisks { get; init; }
 
-    /// <summary>Whether the clients compact the history, and a full store raises an alarm, as in etcd.</summary>
+    /// <summary>Whether the clients compact the history, as in etcd, where only the quota raises an alarm.</summary>
     public bool RaisesAlarms { get; init; }
 
     /// <summary>Whether the heap limits the log to a third of the store. Otherwise it has no limit.</summary>
@@ -30,10 +30,14 @@ internal sealed record FixedDiskSettings
     /// <summary>Whether one command deletes all that has to go, so that no compaction can drop its values.</summary>
     public bool DeletesAtOnce { get; init; }
 
+    /// <summary>The shortage with which the seed begins; null: none.</summary>
+    public ShortageSettings? Shortage { get; init; }
+
     public static SeedConfiguration Draw(IDecisions choose)
     {
-        var seed = Choices(TimeSpan.FromMilliseconds(300)).Draw(choose);
-        var hasBackups = choose.Choose("backups", 3) == 0;
+        var shards = choose.One(OneIn(3, 4, 8), "shards");
+        var seed = Choices(TimeSpan.FromMilliseconds(300), shards).Draw(choose);
+        var hasBackups = choose.Choose("backups", 3) == 0 && shards == 0;
         return seed with
         {
             GivesUpSoon = true,
@@ -50,17 +54,19 @@ internal sealed record FixedDiskSettings
             FixedDisks = new FixedDiskSettings
             {
                 SmallDisks = Pick(choose, "small disks", 0, 0, 1, seed.Nodes),
-                RaisesAlarms = choose.Choose("alarms", 3) == 0,
+                RaisesAlarms = Often(choose, "alarms") && shards == 0,
                 HasSmallHeap = Often(choose, "small heap"),
-                DeletesAtOnce = Often(choose, "deletes at once"),
+                DeletesAtOnce = Often(choose, "deletes at once") && shards == 0,
+                Shortage = ShortageSettings.Draw(choose),
             },
         };
     }
 
-    private static SeedChoices Choices(TimeSpan electionTimeout) => new(electionTimeout)
+    private static SeedChoices Choices(TimeSpan electionTimeout, int shards) => new(electionTimeout)
     {
         Kind = SeedKind.FixedDisks,
         Nodes = [3, 3, 3, 3, 1],
+        Shards = shards,
         Duration = [30],
         Faults = new()
         {
@@ -72,7 +78,7 @@ internal sealed record FixedDiskSettings
             DiskErrorEvery = OneIn(3, 4.0),
             SlowLinkEvery = OneIn(3, 8.0),
             TransferEvery = OneIn(3, 6.0),
-            MembershipEvery = OneIn(3, 6.0),
+            MembershipEvery = shards > 0 ? [0] : OneIn(3, 6.0),
         },
         AppendBytes = [SegmentBytes],
         InflightAppends = [64],
@@ -85,7 +91,7 @@ internal sealed record FixedDiskSettings
         LeaseReads = [false],
         SnapshotEveryEntries = [12, 1_000_000],
         SnapshotLogPercent = [50],
-        TrailingEntries = [4],
+        TrailingEntries = [shards > 0 ? 1000 : 4],
         ChunkBytes = [SegmentBytes],
         SegmentKilobytes = [SegmentBytes / 1024],
         HistoryBytes = [HistoryBytes],

@@ -30,7 +30,7 @@ internal static class SeedKinds
     private static readonly (int Weight, SeedKind Kind)[] _all =
     [
         (20, SeedKind.Etcd), (4, SeedKind.Bottleneck), (18, SeedKind.Operations), (4, SeedKind.Embedded),
-        (6, SeedKind.Availability), (15, SeedKind.Operator), (9, SeedKind.Directories), (1, SeedKind.FixedDisks),
+        (6, SeedKind.Availability), (15, SeedKind.Operator), (9, SeedKind.Directories), (2, SeedKind.FixedDisks),
         .. _plain,
     ];
 

@@ -48,6 +48,16 @@ internal sealed class FillingClient
         return _firstRefusal;
     }
 
+    /// <summary>Overwrites a key with a short value, as a leader election does.</summary>
+    /// <returns>The refusal; null if the store has taken the write.</returns>
+    public KvRefusal? PutShort(int key)
+    {
+        var refusal = Execute("a write", KvRequest.Put(NameOf(key), new byte[1]))[0].Refusal;
+        if (refusal is null)
+            _keys.Add(key);
+        return refusal;
+    }
+
     /// <summary>Deletes the keys from one on, with one command or with one for each key.</summary>
     public void DeleteFrom(int first, bool atOnce)
     {

@@ -24,7 +24,7 @@ internal static class Exclusions
     private static readonly Trait[] _besideFixedDisks =
     [
         Crashes, Partitions, Pauses, DiskErrors, LostMessages, SlowLinks, Transfers, MemberChanges, ValuesOnDisk,
-        SnapshotRate, FewVoters,
+        SnapshotRate, FewVoters, Shards,
     ];
 
     /// <summary>These cost no leader its term, and delay no call.</summary>
