@@ -70,7 +70,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     {
         if (_settings.Shortage is not null)
             new PassingShortage(_world, Cluster, client, configuration).Run();
-        var lease = client.Require("a lease", KvRequest.GrantLease(TimeSpan.FromHours(1)))[0].Leases![0].Id;
+        var lease = client.GrantLease();
         run.Inject([.. Faults()]);
         // A lost link may last as long as the faults do, and the client may need it to go on.
         _world.After(Waiting.Patience / 2, EndFaults);

@@ -125,6 +125,10 @@ internal sealed class RetryLoop : IDisposable
             if (status is KvStatus.Ok or KvStatus.Rejected or KvStatus.Expired)
                 return (result.Reply, inDoubt);
 
+            // The logs are too full for a refusal that holds for all attempts. Only this client knows the others.
+            if (!inDoubt && result.Reply is { Status: KvStatus.Busy, Result.Refusal.IsForDisk: true } full)
+                return (new KvReply(full.Result with { Status = KvStatus.Rejected }), false);
+
             inDoubt |= LeavesDoubt(result);
             budget.Problems.SomeWereSent |= result.Outcome != RpcOutcome.NotSent;
             _servers.Learn(result.Reply?.Members, hasLeader: result.Reply?.LeaderAddress is not null);

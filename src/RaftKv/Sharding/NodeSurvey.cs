@@ -27,8 +27,24 @@ internal sealed record NodeSurvey(
     public bool IsSilent(int node) => Silent.Any(silent => silent.Id == node);
 
     /// <summary>How full a node is with the shards of a map; <see langword="null"/> without a known limit.</summary>
-    public double? FullnessOf(int node, ShardMap map) =>
-        Rooms.TryGetValue(node, out var room) && room.HasLimit ? room.FullnessWith(LoadOf(node, map)) : null;
+    public double? FullnessOf(int node, ShardMap map)
+    {
+        if (!Disks.TryGetValue(node, out var disk))
+            return FullnessOfRoom(node, map);
+        // Another program may have filled the disk of a node without data.
+        var ofDisk = disk.Takes(0) ? (double)LoadOf(node, map).QuotaBytes / DiskCapacityOf(node) : 1;
+        return Math.Max(ofDisk, FullnessOfRoom(node, map) ?? 0);
+    }
+
+    /// <summary>The size of the shards that would fill a node's disk, in the measure of the quota.</summary>
+    /// <remarks>An overfull disk counts as twice full at most, so that a change does not take all its shards.</remarks>
+    public long DiskCapacityOf(int node)
+    {
+        if (!Disks.TryGetValue(node, out var disk))
+            return long.MaxValue;
+        var presentBytes = Sizes.Where((_, shard) => Voters[shard].Contains(node)).Sum(size => size.QuotaBytes);
+        return Math.Max(1, presentBytes + Math.Max(disk.GrowthBytes(), -presentBytes / 2));
+    }
 
     /// <summary>Whether the disk of a node is too small for shards, beside those that it has.</summary>
     /// <param name="node">The node.</param>
@@ -51,7 +67,7 @@ internal sealed record NodeSurvey(
     public void RequireRoom(ShardMap map, ShardMap next, bool mayFill)
     {
         // A move is the remedy for a full store, so it only must not make the store fuller.
-        var allowed = Rooms.Keys.Select(node => FullnessOf(node, map) ?? 0).Append(1).Max();
+        var allowed = Rooms.Keys.Select(node => FullnessOfRoom(node, map) ?? 0).Append(1).Max();
         foreach (var node in Receivers(map, next).Where(Rooms.ContainsKey))
         {
             var room = Rooms[node];
@@ -80,6 +96,9 @@ internal sealed record NodeSurvey(
 
     private static IEnumerable<int> ShardsOf(int node, ShardMap map) =>
         Enumerable.Range(0, map.Shards.Count).Where(index => map.Shards[index].Contains(node));
+
+    private double? FullnessOfRoom(int node, ShardMap map) =>
+        Rooms.TryGetValue(node, out var room) && room.HasLimit ? room.FullnessWith(LoadOf(node, map)) : null;
 
     private ShardMap WithVoters(ShardMap map) =>
         map with { Shards = [.. map.Shards.Zip(Voters, (wanted, voters) => wanted.Union(voters).ToArray())] };

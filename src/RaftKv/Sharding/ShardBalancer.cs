@@ -34,7 +34,7 @@ internal sealed class ShardBalancer
         foreach (var node in map.Nodes.Where(node => !node.IsLeaving))
         {
             var room = survey.Rooms.GetValueOrDefault(node.Id) is { HasLimit: true } own ? own : usual;
-            _nodes[node.Id] = new Candidate(node.Id, room, survey.IsSilent(node.Id));
+            _nodes[node.Id] = new Candidate(node.Id, room, survey.DiskCapacityOf(node.Id), survey.IsSilent(node.Id));
         }
 
         _places = [.. map.Shards.Select(_ => new List<Candidate>())];
@@ -94,9 +94,9 @@ internal sealed class ShardBalancer
 
     private bool IsNew(int shard, Candidate node) => !_map.Shards[shard].Contains(node.Id) && !IsVoter(shard, node);
 
-    private double BurdenOf(Candidate node) => node.Room.FullnessWith(node.Load) + (node.Shards.Count * BurdenOfCopy);
+    private double BurdenOf(Candidate node) => node.FullnessWith(node.Load) + (node.Shards.Count * BurdenOfCopy);
 
-    private double WeightOf(int shard, Candidate node) => node.Room.FullnessWith(_survey.Sizes[shard]) + BurdenOfCopy;
+    private double WeightOf(int shard, Candidate node) => node.FullnessWith(_survey.Sizes[shard]) + BurdenOfCopy;
 
     /// <summary>Gives each shard its number of copies, the largest first. A node that still has one keeps it.</summary>
     private void CompleteCopies(int? copies)
@@ -214,7 +214,7 @@ internal sealed class ShardBalancer
     private sealed record Rules(Candidate[] Targets, Func<int, Candidate, bool> MayMove, bool MayPassOn);
 
     /// <summary>A node that stays. If it is silent, it gets a shard only if no other node can take it.</summary>
-    private sealed class Candidate(int id, NodeRoom room, bool isSilent)
+    private sealed class Candidate(int id, NodeRoom room, long diskBytes, bool isSilent)
     {
         public int Id => id;
 
@@ -225,5 +225,9 @@ internal sealed class ShardBalancer
         public SortedSet<int> Shards { get; } = [];
 
         public StoreSize Load { get; set; }
+
+        /// <summary>How full a load makes the node's quota, heap or disk, whichever is the fullest.</summary>
+        public double FullnessWith(StoreSize load) =>
+            Math.Max(room.FullnessWith(load), (double)load.QuotaBytes / diskBytes);
     }
 }

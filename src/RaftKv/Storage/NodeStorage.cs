@@ -42,6 +42,9 @@ internal sealed class NodeStorage : IDisposable
     /// <inheritdoc cref="WriteAheadLog.WrittenBytes"/>
     public long WrittenLogBytes => _log.WrittenBytes;
 
+    /// <inheritdoc cref="WriteAheadLog.OldestSegment"/>
+    public long OldestSegment => _log.OldestSegment;
+
     /// <summary>The promises of all groups for read leases.</summary>
     public required PromiseFile Promises { get; init; }
 

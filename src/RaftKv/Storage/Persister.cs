@@ -55,6 +55,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <inheritdoc cref="NodeStorage.WrittenLogBytes"/>
     public long WrittenLogBytes => node.WrittenLogBytes;
 
+    /// <summary>The number of the node's oldest segment if this group needs it; otherwise 0.</summary>
+    public long HeldSegment => log.OldestSegment == node.OldestSegment ? log.OldestSegment : 0;
+
     /// <inheritdoc cref="SnapshotStore.Share"/>
     public DiskShare SnapshotShare => snapshots.Share;
 

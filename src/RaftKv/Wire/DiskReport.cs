@@ -22,6 +22,15 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
     /// <summary>The length of the longest snapshot that the node could receive.</summary>
     public long RoomBytes { get; init; }
 
+    /// <summary>By how much the node's states must shrink, so that it gets a surplus.</summary>
+    public long LackingBytes { get; init; }
+
+    /// <summary>Whether its log lacks space, too.</summary>
+    public LogShortage Log { get; init; }
+
+    /// <summary>Whether a write waits at the node until the leaders of its groups have cut their history.</summary>
+    public bool WantsCut { get; init; }
+
     /// <returns><see langword="null"/> if the frame is malformed.</returns>
     public static DiskReport? Read(in Frame frame)
     {
@@ -34,6 +43,9 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
             WaitingGroups = [.. message.WaitingGroups.Select(group => new GroupId(group))],
             PausedGroups = [.. message.PausedGroups.Select(group => new GroupId(group))],
             RoomBytes = message.RoomBytes,
+            LackingBytes = Math.Clamp(message.LackingBytes, 0, MostBytes),
+            Log = (LogShortage)Math.Clamp(message.LogShortage, (int)LogShortage.None, (int)LogShortage.Full),
+            WantsCut = message.WantsCut,
         };
     }
 
@@ -47,6 +59,9 @@ internal sealed record DiskReport(long SurplusBytes, DiskShortage Shortage)
             WaitingGroups = { WaitingGroups.Select(group => group.Value) },
             PausedGroups = { PausedGroups.Select(group => group.Value) },
             RoomBytes = RoomBytes,
+            LackingBytes = LackingBytes,
+            LogShortage = (int)Log,
+            WantsCut = WantsCut,
         };
         return Body.Write(frames, FrameKind.PeerMessage, 0, message, new Route(ServiceId.Reports, GroupId.First));
     }
@@ -66,4 +81,17 @@ internal enum DiskShortage
 
     /// <summary>The disk is too small for the data.</summary>
     Lasting = 3,
+}
+
+/// <summary>How a node's log lacks space. The numbers are part of the protocol.</summary>
+internal enum LogShortage
+{
+    /// <summary>It has room.</summary>
+    None = 0,
+
+    /// <summary>Its last room is for deletions and renewals.</summary>
+    Tight = 1,
+
+    /// <summary>It takes no command.</summary>
+    Full = 2,
 }

@@ -21,7 +21,7 @@ public sealed class HistoryRetentionTests
         var visible = rig.Execute(put).Revision;
         var machine = rig.InMemory;
         var settings = new LiveSettings(options.Limits);
-        var disks = new DiskGuard(raft: null!, machine, voters: null!, account: null!, settings);
+        var disks = new DiskGuard(replica: null!, machine, space: null!);
         var retention = new HistoryRetention(options, machine, memory: null!, disks, settings, _time);
         var next = KvCommandCodec.Encode(rig.Own(KvCommands.Of(put, number: 100, first: 100)));
         IAppliesInSlices<KvResult> slices = machine;

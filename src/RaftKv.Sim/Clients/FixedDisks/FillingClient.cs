@@ -58,6 +58,10 @@ internal sealed class FillingClient
         return refusal;
     }
 
+    /// <summary>Grants a lease that outlasts the seed, with or without shards.</summary>
+    public long GrantLease() =>
+        Require("a lease", Clerk.GrantRequestFor(NameOf(0), TimeSpan.FromHours(1)))[0].Leases![0].Id;
+
     /// <summary>Deletes the keys from one on, with one command or with one for each key.</summary>
     public void DeleteFrom(int first, bool atOnce)
     {

@@ -8,8 +8,11 @@ namespace RaftKv.Consensus;
 /// <param name="ReclaimableBytes">What the node frees by itself when it needs to.</param>
 internal sealed record DiskSpace(long FreeBytes, long NeededBytes, long ReclaimableBytes)
 {
-    /// <summary>Whether the disk has the space for so much more data, and for that data in the next snapshot.</summary>
-    public bool Takes(long bytes) => FreeBytes + ReclaimableBytes - NeededBytes > 2 * bytes;
+    /// <summary>Whether the disk has the space for so much more data.</summary>
+    public bool Takes(long bytes) => GrowthBytes() > bytes;
+
+    /// <summary>The further data that the disk holds, also in the next snapshot. It may be negative.</summary>
+    public long GrowthBytes() => (FreeBytes + ReclaimableBytes - NeededBytes) / 2;
 
     /// <summary>Formats a size for the operator, such as "41 MB".</summary>
     public static string Text(long bytes) => bytes >= 10_000_000

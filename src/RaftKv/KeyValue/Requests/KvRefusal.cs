@@ -14,6 +14,8 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
     /// <summary>Marks an <see cref="Actual"/> as the id of a node with a full disk. No size has this bit.</summary>
     private const ulong FullDisk = 1UL << 63;
 
+    private const string AndCompact = " and compact";
+
     /// <summary>
     /// The refusal of a write for which the leader has found no space. Clients of every release know it by these
     /// numbers.
@@ -24,6 +26,9 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
     /// The leader's own words, if it knows more than the numbers say. They are no part of the replicated result.
     /// </summary>
     internal string? Explanation { get; init; }
+
+    /// <summary>Whether a full disk is the cause.</summary>
+    internal bool IsForDisk => Reason is KvReason.StoreFull or KvReason.NoSpace && Actual >= FullDisk;
 
     /// <inheritdoc/>
     public bool Equals(KvRefusal? other) =>
@@ -46,13 +51,13 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
             $"session {Actual:x16} has ended: it was idle and expired, or another client replaced it"),
         KvReason.Acknowledged => Text(
             $"the client has already acknowledged the response to request {Actual}; the first open request is {Limit}"),
-        KvReason.StoreFull or KvReason.NoSpace when Actual >= FullDisk => Text(
+        _ when IsForDisk => Text(
             $"the store is full: the disk of node {Actual - FullDisk} has no room for more data beside its next ")
-            + "snapshot; enlarge the disks, or delete keys and compact"
+            + "snapshot; enlarge the disks, or delete keys" + AndCompact
             + (Reason == KvReason.NoSpace ? ", then run `etcdctl alarm disarm`" : ""),
         KvReason.StoreFull when Limit == OlderRefusals.OutOfSpaceQuota =>
-            "the store is full: keys and history have reached the quota or filled the memory or the disk; delete keys "
-            + "and compact",
+            "the store is full: keys and history have reached the quota or filled the memory or the disk; delete keys"
+            + AndCompact,
         KvReason.StoreFull => Text(
             $"the store is full: keys, values and sessions would take {Actual} bytes of memory; the quota is {Limit}")
             + "; delete keys, or ask `raftkv client status` whether to raise MaxStoreMegabytes or to add memory",
@@ -67,7 +72,7 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
         KvReason.Sharded => "the store has shards; this client is too old for it",
         KvReason.PermissionDenied => Text($"permission denied: lease {Actual:x} has keys of other users"),
         KvReason.NoSpace => "the alarm NOSPACE is raised, because keys and history have reached the quota or "
-            + "filled a member's memory or disk; delete keys and compact, then run `etcdctl alarm disarm`",
+            + "filled a member's memory; delete keys and compact, then run `etcdctl alarm disarm`",
         KvReason.Corrupt => "the alarm CORRUPT is raised; replace the damaged member, then run `etcdctl alarm disarm`",
         KvReason.TooManyAlarms => Text($"there would be {Actual} alarms; the limit is {Limit}"),
         // Older followers recognise the following reasons by their wording, see OlderRefusals.
@@ -88,6 +93,10 @@ public sealed record KvRefusal(KvReason Reason, ulong Actual = 0, ulong Limit = 
     /// <summary>Adds the node whose disk is full, if this refuses a write for lack of space.</summary>
     internal KvRefusal ForDiskOf(int node) =>
         Reason is KvReason.StoreFull or KvReason.NoSpace ? this with { Actual = FullDisk + (uint)node } : this;
+
+    /// <summary>Leaves out the advice to compact, for which shards have no command.</summary>
+    internal KvRefusal ForShard() =>
+        this with { Explanation = ToString().Replace(AndCompact, "", StringComparison.Ordinal) };
 
     private static string Text(FormattableString text) => text.ToString(CultureInfo.InvariantCulture);
 

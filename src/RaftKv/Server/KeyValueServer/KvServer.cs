@@ -47,11 +47,12 @@ public sealed class KvServer : IDisposable
         var upgrades = new UpgradeGates(
             options, replica, machine, Versions, channels, time, Settings, () => Access is not null);
 
-        // Memory
+        // Memory and disk space
         var voters = new VoterMemory(raft, node.Memory, node.Links, node.Options);
         Memory = new MemoryGuard(options, machine, node, voters, Versions, Settings);
         var warnings = new MemoryWarnings(Memory, time, node.Platform.Logging.CreateLogger("RaftKv.Memory"));
-        _fullness = new FullStoreMonitor(machine, raft, node.Health);
+        var disks = new DiskGuard(replica, machine, node.Space);
+        _fullness = new FullStoreMonitor(machine, raft, node.Health, node.Space, disks);
         Capacity = new StoreCapacity(machine, Memory, Settings, node.Heap);
         if (options.ValueMemory is { } values)
             Evictor = new ValueEvictor(values, replica, Turns.LongReads, node.Heap);
@@ -67,7 +68,6 @@ public sealed class KvServer : IDisposable
         var lag = new ApplyLagMonitor(replica, channels, time, () => Class is { Leader.BeginsVersion: true });
         var stamper = new CommandStamper(raft, machine, upgrades, time, StampForClass);
         var space = new SpaceGuard(replica, machine, Memory, warnings, Versions, Settings);
-        var disks = new DiskGuard(raft, machine, node.Reports.Disk.Voters, node.Files.Account, Settings);
         var shard = new ShardAdmission(replica, machine, Memory, space, refusals);
         var admission = new WriteAdmission(raft, machine, Memory, node.Heap, space, disks, refusals, shard);
         var window = new LinkWindow(raft);
@@ -95,7 +95,7 @@ public sealed class KvServer : IDisposable
         Disk = new DiskReclaimer(replica, machine, Reads, time);
         _cleaner = new HistoryCleaner(replica, machine, Disk);
         _tightDisk = new TightDiskCleaner(
-            replica, machine, node.Files.Account, node.Reports.Disk, disks, _maintenance, Disk);
+            replica, machine, node.Space, disks, _maintenance.ScheduleCheck, Disk.ForgetDeletedValuesAsync);
 
         // The ways in: for clients, and for the replica
         var check = new CommandCheck(machine, upgrades, Settings, () => HasEtcdApi ? Users : Access);

@@ -26,6 +26,8 @@ internal sealed class StoreOwner(
         ? null
         : Math.Max(0, machine.StateBytes - ((long)machine.KeyCount * KvEntry.UnsavedBytes));
 
+    public long CompactableBytes => machine.HistoryCounts ? 0 : machine.CompactableBytes;
+
     public bool IsScratchFull => options.ValueMemory is { IsOverflowing: true };
 
     public bool KeepsLog => hosted is { KeepsLog: true };

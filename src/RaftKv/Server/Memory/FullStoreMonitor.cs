@@ -5,43 +5,61 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// Tells the health check of each member about a full store that has no alarm. The store counts as full from a write
-/// that is refused for lack of space until the size of its data changes.
+/// that is refused for its quota or memory until the size of its data changes, and for as long as its disks are full.
 /// </summary>
 internal sealed class FullStoreMonitor : IDisposable
 {
     private readonly KvStateMachine _machine;
     private readonly NodeHealth _health;
+    private readonly NodeSpace _space;
+    private readonly DiskGuard _disks;
 
     // Earlier refusals say nothing: the restart may have brought a larger quota.
     private readonly LogIndex _lastAtStart;
     private long? _fullAtBytes;
+    private bool _areDisksFull;
 
-    public FullStoreMonitor(KvStateMachine machine, Raft raft, NodeHealth health)
+    public FullStoreMonitor(KvStateMachine machine, Raft raft, NodeHealth health, NodeSpace space, DiskGuard disks)
     {
         _machine = machine;
         _health = health;
+        _space = space;
+        _disks = disks;
         _lastAtStart = raft.LastIndex;
         machine.Applied += OnApplied;
         machine.Restored += () => SetFullAt(null);
+        space.Checked += OnDisksChecked;
     }
+
+    private bool IsFull => _fullAtBytes is not null || _areDisksFull;
 
     private long DataBytes =>
         _machine.UsedBytes - _machine.State.Sessions.MemoryBytes + _machine.State.Class.MemoryBytes;
 
-    public void Dispose() => SetFullAt(null);
+    public void Dispose()
+    {
+        _space.Checked -= OnDisksChecked;
+        Set(fullAtBytes: null, areDisksFull: false);
+    }
+
+    private void OnDisksChecked() => Set(_fullAtBytes, _disks.IsFull);
 
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
-        if (result.Refusal?.Reason == KvReason.StoreFull && index > _lastAtStart)
+        if (result.Refusal?.Reason == KvReason.StoreFull && index > _lastAtStart && !DiskRefusal.Is(command))
             SetFullAt(DataBytes);
         else if (_fullAtBytes is { } bytes && (bytes != DataBytes || command.Operation == KvOperation.Compact))
             SetFullAt(null);
     }
 
-    private void SetFullAt(long? bytes)
+    private void SetFullAt(long? bytes) => Set(bytes, _areDisksFull);
+
+    private void Set(long? fullAtBytes, bool areDisksFull)
     {
-        if (bytes.HasValue != _fullAtBytes.HasValue)
-            _health.FullStores += bytes.HasValue ? 1 : -1;
-        _fullAtBytes = bytes;
+        var wasFull = IsFull;
+        _fullAtBytes = fullAtBytes;
+        _areDisksFull = areDisksFull;
+        if (IsFull != wasFull)
+            _health.FullStores += IsFull ? 1 : -1;
     }
 }

@@ -85,8 +85,8 @@ public sealed class RaftNode : IDisposable
         _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
-        Reports = new DiskReports(this);
-        Register(ServiceId.Reports, Reports);
+        Space = new NodeSpace(options.Id, _groups, options.NodeOf, Files.Account, Links, platform, options.NodesReturn);
+        Register(ServiceId.Reports, Space);
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
         Register(ServiceId.Arrivals, busy);
@@ -163,7 +163,7 @@ public sealed class RaftNode : IDisposable
 
     internal HeapMonitor Heap { get; }
 
-    internal DiskReports Reports { get; }
+    internal NodeSpace Space { get; }
 
     internal AuditLog Audit { get; }
 
@@ -267,7 +267,7 @@ public sealed class RaftNode : IDisposable
         _groups.Add(group, replica);
         _identity.Started(replica);
         Files.Guard(replica);
-        Reports.Start(options.Raft.ElectionTimeout);
+        Space.Start(options.Raft.ElectionTimeout);
         replica.Notices.Changed += () => _outages.Update(group, replica);
         if (isFirst)
             Lives.Attach(replica);
@@ -284,7 +284,7 @@ public sealed class RaftNode : IDisposable
     // In the method that starts a group, this lambda's closure would keep that group's state after it has stopped.
     private LeaderBalance NewBalance() => new(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each))
     {
-        LacksDiskSpace = Reports.Disk.Voters.IsShort,
+        LacksDiskSpace = Space.Voters.IsShort,
     };
 
     /// <summary>Stops a group. Its data stays, and the group can start again.</summary>
@@ -342,7 +342,7 @@ public sealed class RaftNode : IDisposable
         Links.Dispose();
         Health.Dispose();
         Heap.Dispose();
-        Reports.Dispose();
+        Space.Dispose();
         _outages.Dispose();
         Files.Dispose();
         _budget.Dispose();

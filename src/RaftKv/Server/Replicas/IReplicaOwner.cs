@@ -38,6 +38,9 @@ internal interface IReplicaOwner
     /// <summary>The length of a full snapshot; <see langword="null"/> if only a snapshot can tell it.</summary>
     long? SnapshotBytes => null;
 
+    /// <summary>The part of that snapshot that the leader may give up when disk space is short.</summary>
+    long CompactableBytes => 0;
+
     /// <summary>Whether the state must not grow, because its values find no room on the disk.</summary>
     bool IsScratchFull => false;
 

@@ -68,9 +68,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Spill = new(this, _raft, persister.Spill, options, Notices);
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, recovered.Snapshot, Now);
         SnapshotTransfers = new(this, _raft, persister, options, peers, space);
-        Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
+        Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill, Storage);
         Outbox = new(peers.Send, observer);
         _commitNotice = new(_raft);
         _silence = new(_raft, platform.Time, Now);

@@ -40,7 +40,9 @@ internal sealed class KvProposer(
         if (room.WhyClosed is { } reason)
         {
             replica.Proposals.CountFailed();
-            return refusals.Busy(RefusalCause.WriteQueue, reason);
+            return write.FullDiskOf is { } full
+                ? admission.RefuseAttempt(command.Request, full)
+                : refusals.Busy(RefusalCause.WriteQueue, reason);
         }
 
         var bytes = KvCommandCodec.Encode(write.Command);

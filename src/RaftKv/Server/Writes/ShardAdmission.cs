@@ -47,13 +47,10 @@ internal sealed class ShardAdmission(
     {
         if (memory.Shard is not { } shard || result.Refusal is not { Reason: KvReason.StoreFull } refusal)
             return result;
-        // A refusal for a full disk has a marked id in the place of a size, and names its node by that.
-        if (refusal.Actual >= 1UL << 63)
-            return result;
         var cost = new StoreSize(KvAlarms.CostOf(request), memory.CostOf(request));
         // The leader also refuses when the history fills its own heap, which no node's keys explain.
-        if (shard.DescribeFullest(cost, memory.HoldsTwoStates) is not { MayRefuse: true } fullest)
-            return result;
+        if (refusal.IsForDisk || shard.DescribeFullest(cost, memory.HoldsTwoStates) is not { MayRefuse: true } fullest)
+            return result with { Refusal = refusal.ForShard() };
         var text = $"the store is full in shard {shard.Number}: with this write, {fullest.Text}";
         return result with { Refusal = refusal with { Explanation = text } };
     }

@@ -22,6 +22,9 @@ internal sealed class SpaceGuard(
 
     private bool HasAlarms => machine.HistoryCounts && machine.HasHistory;
 
+    /// <summary>Estimates the bytes that a request adds; 0 for the requests that a full store accepts.</summary>
+    public long CostOf(KvRequest request) => settings.IsController ? 0 : KvAlarms.CostOf(request);
+
     /// <summary>Whether a request would exceed a quota that counts the history. Replicas check any other one.</summary>
     public bool ExceedsQuota(KvRequest request) =>
         HasAlarms && settings.Limits.MaxStoreBytes is > 0 and var quota && KvAlarms.CostOf(request) is > 0 and var cost
@@ -55,13 +58,6 @@ internal sealed class SpaceGuard(
             && memory.MayTradeLongValue(command.Request, hasWritesInProgress: replica.HasWaiting);
         return write with { Command = escapesQuota ? MarkAsRefused(command) : WithoutGrowth(command) };
     }
-
-    /// <summary>Replaces a write that exceeds the disks by a short command that the replicas refuse.</summary>
-    public Admission RefuseForDisk(KvCommand write, NodeId member) => new(OlderRefusals.InPlaceOf(write))
-    {
-        FullDiskOf = member,
-        NoSpaceOn = HasAlarms && versions.AllowEtcdRules && machine.Alarms.Raised.Count == 0 ? member : null,
-    };
 
     /// <summary>Notes that memory is free again: the next shortage caps the store at the size it has then.</summary>
     public void NoteFreeMemory() => _smallest = default;

@@ -27,12 +27,16 @@ internal sealed class WriteAdmission(
         if (storeBytes > 0 && heap.FullVoterOf(raft) is { } full)
             return Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
 
-        var diskBytes = disks.CostOf(request);
-        if (diskBytes > 0 && disks.Judge() is var (member, isFinal))
+        var diskBytes = space.CostOf(request);
+        if (disks.Judge(request, diskBytes) is var (answer, member))
         {
-            return isFinal
-                ? space.RefuseForDisk(command, member)
-                : Busy(RefusalCause.FullDisk, $"the disk of {member.Name} is short of space; see its status");
+            return answer switch
+            {
+                DiskAnswer.Wait =>
+                    Busy(RefusalCause.FullDisk, $"the disk of {member.Name} is short of space; see its status"),
+                DiskAnswer.RefuseInLog => new(DiskRefusal.InPlaceOf(command)) { FullDiskOf = member },
+                DiskAnswer.RefuseAtOnce => new(null) { Busy = RefuseAttempt(request, member) },
+            };
         }
 
         var resultBytes = request.IsReadOnly ? 0 : _results.CostOf(request);
@@ -90,6 +94,13 @@ internal sealed class WriteAdmission(
 
     /// <inheritdoc cref="ShardAdmission.Explain"/>
     public KvResult Explain(KvRequest request, in KvResult result) => shard.Explain(request, result);
+
+    /// <summary>Refuses one attempt of a write for a full disk, when the log has no room for the refusal.</summary>
+    public KvReply RefuseAttempt(KvRequest request, NodeId member)
+    {
+        refusals.Add(RefusalCause.FullDisk);
+        return new KvReply(Explain(request, DiskRefusal.OfOneAttempt(member)));
+    }
 
     private Admission Busy(RefusalCause cause, string detail) => new(null) { Busy = refusals.Busy(cause, detail) };
 }

@@ -61,6 +61,9 @@ internal sealed class WriteAheadLog
     /// <summary>The bytes that the log had at the start, and all that it has used since.</summary>
     public long WrittenBytes { get; private set; }
 
+    /// <summary>The sequence number of the oldest segment.</summary>
+    public long OldestSegment => _segments.Oldest;
+
     /// <summary>The first failure of a flush. After that, the content of the disk is unknown.</summary>
     public IOException? Failure { get; private set; }
 
@@ -235,7 +238,11 @@ internal sealed class WriteAheadLog
             : _options.SegmentBytes;
         var waitingBytes = _unwrittenBytes + (_filling.IsEmpty ? 0 : _filling.Bytes);
         var tailBytes = waitingBytes == 0 || _tail.Fits(waitingBytes) ? _tail.UnusedBytes : 0;
-        return new LogFiles(_bytes + blankBytes, tailBytes + blankBytes - waitingBytes);
+        return new LogFiles(_bytes + blankBytes, tailBytes + blankBytes - waitingBytes)
+        {
+            ClosedBytes = _bytes - _tail.Length,
+            Groups = _groups.Count,
+        };
     }
 
     /// <remarks>

@@ -71,12 +71,47 @@ internal readonly record struct DiskBalance(
     /// <summary>Whether a whole segment leaves the room of the next full snapshots. Otherwise it is shorter.</summary>
     public bool FitsWholeSegment => (FreeLogBytes ?? (AvailableBytes - Files.NextBytes)) >= SegmentBytes + UnitBytes;
 
+    /// <summary>Whether the next full snapshots could be written, even if the log then lacks its reserve.</summary>
+    public bool FitsNextSnapshots => Files.NextBytes <= AvailableBytes - FloorBytes;
+
+    /// <summary>The part of the log that snapshots of all groups would free.</summary>
+    public long OldLogBytes => Math.Max(Files.UncutLogBytes, IsLogShared ? Log.ClosedBytes : 0);
+
+    /// <summary>The space in the data directory that full snapshots of all groups would gain.</summary>
+    public long GainOfAllSnapshots => GainOfSnapshot(Files with { UncutLogBytes = OldLogBytes });
+
+    /// <summary>By how much the states must shrink for a surplus; <see cref="Unknown"/> if that cannot help.</summary>
+    /// <remarks>A byte less counts once for the next snapshots. If those then fit, it leaves the disk, too.</remarks>
+    public long LackingBytes
+    {
+        get
+        {
+            if (LogSurplusBytes <= 0 && FitsNextSnapshots)
+                return Unknown;
+            var toFit = Files.NextBytes - (AvailableBytes - FloorBytes);
+            var withSnapshots = Math.Max(toFit, (-DataSurplusBytes - GainOfAllSnapshots) / 2);
+            return Math.Max(0, Math.Min(-DataSurplusBytes, withSnapshots));
+        }
+    }
+
+    /// <summary>
+    /// Whether the groups must let the oldest segment go. In a shared log, the few entries that one group keeps can
+    /// hold on to the entries of all others.
+    /// </summary>
+    public bool CallsForShorterLog =>
+        IsLogShared && IsWorthFreeing(Log.ClosedBytes, Files.NextBytes, SharesDisk ? DataSurplusBytes : LogSurplusBytes);
+
+    private bool IsLogShared => Log.Groups > 1;
+
     private bool SharesDisk => FreeLogBytes is null;
 
     /// <summary>The part of the smaller disk that the node has, or could get.</summary>
     private long SizeBytes => FreeLogBytes is { } freeLogBytes
         ? Math.Min(AvailableBytes + Files.ChainBytes, freeLogBytes + Log.Bytes)
         : AvailableBytes + Files.ChainBytes + Log.Bytes;
+
+    /// <summary>One group's part of a figure that is meant for the whole node.</summary>
+    public long PartOf(long bytes) => bytes / Math.Max(1, Log.Groups);
 
     /// <summary>Whether commands leave the log its floor. A batch cannot span two segments.</summary>
     public bool FitsCommands(long bytes)
@@ -99,10 +134,9 @@ internal readonly record struct DiskBalance(
     {
         if (LogSurplusBytes < UnitBytes && share.UncutLogBytes >= UnitBytes)
             return true;
-        if (isUrgent || DataSurplusBytes <= 0)
-            return GainOfSnapshot(share) >= UnitBytes;
-        return DataSurplusBytes < MarginBytes
-            && GainOfSnapshot(share) >= Math.Max(UnitBytes, share.NextBytes / WorthwhilePart);
+        // Many groups may each have less than a unit of obsolete data in their snapshots.
+        var gainBytes = Math.Max(GainOfSnapshot(share), (share.ChainBytes - share.NextBytes) * Log.Groups);
+        return IsWorthFreeing(gainBytes, share.NextBytes, isUrgent ? 0 : DataSurplusBytes);
     }
 
     /// <summary>Whether a file may grow now, without any other giving way.</summary>
@@ -135,9 +169,19 @@ internal readonly record struct DiskBalance(
             _ => 0,
         };
     }
+
+    private bool IsWorthFreeing(long gainBytes, long writtenBytes, long surplusBytes) => surplusBytes < MarginBytes
+        && gainBytes >= Math.Max(UnitBytes, surplusBytes > 0 ? writtenBytes / WorthwhilePart : 0);
 }
 
 /// <summary>The segments of a node's log.</summary>
 /// <param name="Bytes">Their length.</param>
 /// <param name="UnusedBytes">The part that is left for further batches. It is negative if those need more.</param>
-internal readonly record struct LogFiles(long Bytes, long UnusedBytes);
+internal readonly record struct LogFiles(long Bytes, long UnusedBytes)
+{
+    /// <summary>The length of the segments before the one that is being written.</summary>
+    public long ClosedBytes { get; init; }
+
+    /// <summary>The number of groups that share the log.</summary>
+    public int Groups { get; init; }
+}

@@ -258,8 +258,8 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         {
             Connections = node.Rpc.Accepted.Counts,
             DiskDelay = replica.DiskDelay,
-            Disk = node.Reports.Disk.Data,
-            LogDisk = node.Reports.Disk.Log,
+            Disk = node.Space.Own.Data,
+            LogDisk = node.Space.Own.Log,
             Faults = [.. node.Health.Faults, .. DeadGroupsOf(node), .. StallsOf(node), .. commandFaults],
             Warnings = [.. node.Health.Warnings, .. InGroups(node, each => [each.CommandWarning])],
             Condition = replica.Condition.Report.Condition,

@@ -32,7 +32,7 @@ internal sealed class NodeHealth : IDisposable
         _disk = new HealthCheck(node.Time, "a flush has not ended", _probe.RunAsync);
         AddWarning(() => Certificate()?.Warning(node.Time.GetUtcNow()));
         AddWarning(() => RefusedCertificate());
-        AddWarning(() => Space.Warning);
+        AddWarning(() => DiskFault is null ? Space.Own.Problem : null);
         Add("address", () => WrongOwnAddress() ?? WrongOtherAddress());
         Add(Certificates, () => Certificate()?.Fault(node.Time.GetUtcNow()));
         Add(Ports, () => node.Rpc.Accepted.RecentRefusal is { } reason
@@ -58,6 +58,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>The number of stores that refuse writes without an alarm. Any thread may read it.</summary>
     public int FullStores { get; set; }
 
+    /// <summary>Says that such a store is full. Any thread may read it.</summary>
+    public KvRefusal OutOfSpace => _node.Options.NodesReturn ? KvRefusal.OutOfSpace.ForShard() : KvRefusal.OutOfSpace;
+
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
 
@@ -76,7 +79,7 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
-        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).Append(Space.Fault).OfType<string>(),
+        .. _rules.Select(rule => rule.Fault()).Prepend(_node.Files.Loss).Append(DiskFault).OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 
@@ -86,7 +89,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Whether a group of this node has other members.</summary>
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
 
-    private DiskMonitor Space => _node.Reports.Disk;
+    private NodeSpace Space => _node.Space;
+
+    private string? DiskFault => Space.Own.FaultOf(Needs);
 
     private IEnumerable<Raft> Rafts => _node.Groups.Select(group => _node.Find(group)!.Raft);
 
@@ -144,7 +149,7 @@ internal sealed class NodeHealth : IDisposable
         !stored.Equals(configured, StringComparison.OrdinalIgnoreCase);
 
     /// <remarks>The probe's own file needs space, too, so its failure adds nothing to a lack of space.</remarks>
-    private HealthResult JudgeDisk(string? problemOfProbe) => Space.Fault is { } lack
+    private HealthResult JudgeDisk(string? problemOfProbe) => DiskFault is { } lack
         ? new("disk", lack) { IsShared = Space.IsFaultShared }
         : new("disk", problemOfProbe);
 

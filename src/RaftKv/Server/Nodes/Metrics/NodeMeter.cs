@@ -169,7 +169,7 @@ internal sealed class NodeMeter<TResult>
 
     private void AddDisks()
     {
-        var monitor = _node.Reports.Disk;
+        var monitor = _node.Space.Own;
         Add("raftkv_disk_free_bytes", "Free space on the disk.", disk => disk.FreeBytes);
         Add(
             "raftkv_disk_needed_bytes", "Space that the next full snapshots and the log's reserve need.",

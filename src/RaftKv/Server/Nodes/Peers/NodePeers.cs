@@ -16,7 +16,7 @@ internal static class NodePeers
             Others = new MemberChannels(node, group),
             SendAboutCommand = (to, message) => commands.Send(group, to, message),
             NextCommandNumber = commands.NextNumber,
-            LacksDiskSpace = learner => node.Reports.Disk.Voters.IsTooFullForVote(group, learner),
+            LacksDiskSpace = learner => node.Space.Voters.IsTooFullForVote(group, learner),
             TakesWindow = peer => node.Links.VersionOf(peer) >= ProtocolVersions.WithParts,
             MayApply = entry => group != GroupId.First || node.Life?.MayApply(entry) != false,
         };

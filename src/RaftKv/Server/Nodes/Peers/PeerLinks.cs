@@ -16,7 +16,7 @@ namespace RaftKv.Server;
 /// <param name="nodeOf">Returns the node of a replica.</param>
 internal sealed class PeerLinks(
     NodePlatform platform, RpcIdentity self, RpcOptions options, Func<ulong> founding, Func<NodeId, NodeId> nodeOf)
-    : IDisposable
+    : IDiskLinks, IDisposable
 {
     private const int MaxLinks = 2 * Configuration.MaxMembers;
 
@@ -136,7 +136,10 @@ internal sealed class PeerLinks(
     public void Send(NodeId server, ArrivalReport report) =>
         _links.Find(link => link.Server == server).Link?.Send(report);
 
-    /// <summary>Sends a report to each node that is connected.</summary>
+    /// <inheritdoc/>
+    public bool HasLinkTo(NodeId node) => TrafficOf(node) is not null;
+
+    /// <inheritdoc/>
     public void Send(DiskReport report)
     {
         foreach (var entry in _links.ToArray())

@@ -64,10 +64,17 @@ internal sealed class ReplicaStorage<TResult>(
         var log = raft.Log;
         var entries = log.Slice(raft.Snapshot.Index.Next, movedBytes, out _);
         if (raft.Snapshot.Index + entries.Length >= log.LastIndex)
-            replica.Background.Run(async _ => await persister.MoveAsync(entries));
+            Move(entries);
         else if (replica.Applied > raft.Snapshot.Index)
             snapshots.TakeNow();
     }
+
+    /// <summary>Writes all entries after the snapshot again, and deletes the segments that this frees.</summary>
+    public void Move(ReadOnlyMemory<LogEntry> entries) => replica.Background.Run(async _ =>
+    {
+        await persister.MoveAsync(entries);
+        await MaintainAsync();
+    });
 
     /// <summary>Deletes the files that are obsolete now, and prepares the next segment.</summary>
     public Task MaintainAsync()

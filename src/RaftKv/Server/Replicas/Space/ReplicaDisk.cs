@@ -5,13 +5,19 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// Keeps a replica within the <see cref="DiskAccount"/> of its node. It takes a snapshot early when that frees space,
-/// deletes spare files on demand, and stops commands before the log fills the disk. The README beside this file has the
+/// deletes spare files on demand, and stops commands before the log fills the disk. The README in Server/Space has the
 /// reasons.
 /// </summary>
 internal sealed class ReplicaDisk<TResult>(
     IReplicaLoop replica, Raft raft, Persister persister, SnapshotSpace space, ReplicaSnapshots<TResult> snapshots,
-    SnapshotTransfers transfers, LogSpill spill) : IReplicaDisk, IDiskTenant
+    SnapshotTransfers transfers, LogSpill spill, ReplicaStorage<TResult> storage) : IReplicaDisk, IDiskTenant
 {
+    /// <summary>All groups together write at most this part of a unit again, to free the oldest segment.</summary>
+    private const int MovedPartOfUnit = 4;
+
+    /// <summary>The segment that the last move has left, and the last entry that it has written again.</summary>
+    private (long Segment, LogIndex Through) _lastMove;
+
     /// <summary>The last entry at which a snapshot was begun early. Another one there would free nothing.</summary>
     private LogIndex _lastEarlyCut;
 
@@ -45,7 +51,8 @@ internal sealed class ReplicaDisk<TResult>(
     /// <remarks>Half of the snapshot's room stays, so that it can still follow after the store has shrunk.</remarks>
     public bool IsPaused => space.IsWaiting && IsDispensable && Account.Balance.AvailableBytes < space.NextBytes / 2;
 
-    public bool IsReclaiming => snapshots.IsSaving || raft.Snapshot != snapshots.InForce || WantsSnapshot;
+    public bool IsReclaiming =>
+        snapshots.IsSaving || raft.Snapshot != snapshots.InForce || WantsSnapshot || WantsMove;
 
     public bool NeedsRounds => raft.Configuration.Members.Count > 1 || space.IsOverdue || Wait is not null;
 
@@ -65,7 +72,31 @@ internal sealed class ReplicaDisk<TResult>(
     /// <remarks>A snapshot in the middle of a long log would take space, and free little.</remarks>
     private bool IsSnapshotWorthwhile => (!Account.IsAmple || CannotReceive)
         && replica.Applied > _lastEarlyCut && replica.Applied >= raft.CommitIndex && !replica.Owner.KeepsLog
-        && Account.Balance.CallsForSnapshot(Share, isUrgent: CannotReceive);
+        && (Account.Balance.CallsForSnapshot(Share, isUrgent: CannotReceive)
+            || (HoldsOldLog && replica.Applied > raft.Snapshot.Index && MovableEntries is null && space.Fits));
+
+    /// <summary>Whether this group keeps a segment whose space the node needs.</summary>
+    private bool HoldsOldLog =>
+        !Account.IsAmple && persister.HeldSegment > _lastMove.Segment && Account.Balance.CallsForShorterLog;
+
+    private bool WantsMove => HoldsOldLog && !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn
+        && MovableEntries is not null;
+
+    /// <summary>The entries after the snapshot, if they are few. None moves twice, so the moves come to an end.</summary>
+    private ReadOnlyMemory<LogEntry>? MovableEntries
+    {
+        get
+        {
+            var balance = Account.Balance;
+            var mostBytes = balance.PartOf(balance.UnitBytes / MovedPartOfUnit);
+            var snapshot = raft.Snapshot.Index;
+            var entries = raft.Log.Slice(snapshot.Next, mostBytes, out var bytes);
+            var areFew = snapshot + entries.Length >= raft.Log.LastIndex && bytes <= mostBytes;
+            if (areFew && _lastMove.Through <= snapshot && (bytes == 0 || balance.FitsCommands(bytes)))
+                return entries;
+            return null;
+        }
+    }
 
     /// <summary>Whether a follower must drop these entries. Those without a command always fit.</summary>
     public bool Refuses(ReadOnlySpan<LogEntry> entries)
@@ -87,6 +118,8 @@ internal sealed class ReplicaDisk<TResult>(
             Account.RequestRound();
         if (raft.NeedsSnapshotForRefill(replica.Applied))
             CutForFollower();
+        if (WantsMove)
+            Move(MovableEntries!.Value);
         if (!WantsSnapshot)
             return;
         _lastEarlyCut = replica.Applied;
@@ -149,6 +182,12 @@ internal sealed class ReplicaDisk<TResult>(
         {
             replica.Fail(fault);
         }
+    }
+
+    private void Move(ReadOnlyMemory<LogEntry> entries)
+    {
+        _lastMove = (persister.HeldSegment, raft.Log.LastIndex);
+        storage.Move(entries);
     }
 
     private void CutForFollower()

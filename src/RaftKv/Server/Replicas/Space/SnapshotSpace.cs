@@ -54,7 +54,7 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
     /// <summary>The most bytes of entries that the log may keep beside a snapshot that replaces them.</summary>
     public long TrailingBytes =>
         !Account.IsAmple && Account.Balance is var balance && balance.SurplusBytes < balance.ReserveBytes
-            ? balance.UnitBytes
+            ? balance.PartOf(balance.UnitBytes)
             : long.MaxValue;
 
     private DiskAccount Account => persister.Account;

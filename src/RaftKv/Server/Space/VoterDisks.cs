@@ -8,7 +8,9 @@ namespace RaftKv.Server;
 /// Judges the disks of a group's voters for its leader. A group goes on while a majority has space, so one full disk of
 /// three stops nothing. A voter that reports nothing, such as one of an older release, counts as having space.
 /// </summary>
-internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
+internal sealed class VoterDisks(
+    IReadOnlyDictionary<GroupId, IReplica> groups, Func<NodeId, NodeId> nodeOf, DiskAccount account, DiskMonitor own,
+    DiskReports reports)
 {
     /// <summary>A write takes space in the log, in the next snapshot, and perhaps in a scratch file.</summary>
     private const int CopiesOfWrite = 3;
@@ -20,6 +22,17 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
 
     /// <summary>A follower that answers for so many rounds without a report will send none.</summary>
     private const int RoundsForFirstReport = 3;
+
+    /// <summary>Writes wait for a silent voter for as many election timeouts as for a shortage.</summary>
+    private const int TimeoutsOfAbsence = DiskMonitor.SteadyRounds;
+
+    private static readonly DiskReport _enough = new(DiskBalance.Unknown, DiskShortage.None);
+
+    private static readonly DiskReport _lost = new(0, DiskShortage.Lasting)
+    {
+        LackingBytes = DiskBalance.Unknown,
+        Log = LogShortage.Full,
+    };
 
     private int _roundsUntilHandOver;
 
@@ -47,9 +60,8 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// <summary>Tells each replica whether its leader needs it, by that leader's last report.</summary>
     public void FollowLeaders()
     {
-        foreach (var group in node.Groups)
+        foreach (var (group, replica) in groups)
         {
-            var replica = node.Find(group)!;
             var leader = replica.Raft.Leader;
             replica.Disk.IsDispensable =
                 leader != NodeId.None && ReportOf(leader)?.GroupsWithSpace.Contains(group) == true;
@@ -93,17 +105,31 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
         replica is { IsStopped: false, Raft: { Role: Role.Leader } raft }
         && IsMajority(raft, voter => voter == raft.Id ? hasOwnSpace : IsPresent(raft, voter) && !LacksSpace(voter));
 
+    /// <summary>The same for any replica. A follower knows it from its leader's report.</summary>
+    public bool HasMajorityWithSpace(IReplica replica, bool hasOwnSpace) =>
+        replica.Raft.Role == Role.Leader ? LeadsWithSpace(replica, hasOwnSpace) : replica.Disk.IsDispensable;
+
+    /// <summary>The most bytes that a voter lacks for good, if no majority of a replica's group has space.</summary>
+    public long? LackOfGroup(IReplica replica)
+    {
+        var raft = replica.Raft;
+        var lackingBytes = raft.Configuration.Voters.Select(voter => ShortReportOf(raft, voter))
+            .Max(report => report is { Shortage: DiskShortage.Lasting } ? report.LackingBytes : (long?)null);
+        return lackingBytes is null || HasMajorityWithSpace(replica, own.Shortage < DiskShortage.Recent)
+            ? null
+            : lackingBytes;
+    }
+
     /// <summary>Does what a leader can for members without space, itself included.</summary>
     public void EndRound()
     {
         FollowLeaders();
-        if (!node.Files.Account.IsAmple)
+        if (!account.IsAmple)
             CountUnreportedRounds();
         _roundsUntilHandOver = Math.Max(0, _roundsUntilHandOver - 1);
         var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
-        foreach (var group in node.Groups)
+        foreach (var (group, replica) in groups.OrderBy(each => each.Key))
         {
-            var replica = node.Find(group)!;
             if (replica.IsStopped || replica.Raft.Role != Role.Leader)
                 continue;
             HelpFollowers(group, replica);
@@ -118,31 +144,47 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     private static bool IsMajority(Raft raft, Func<NodeId, bool> counts) =>
         raft.Configuration.Reached(voter => counts(voter) ? 1 : 0) > 0;
 
-    private static bool IsPresent(Raft leader, NodeId voter)
+    /// <summary>Whether a voter helps to commit. The condition does not cover one that is silent.</summary>
+    private static bool IsPresent(Raft leader, NodeId voter, int silentTimeouts = 1)
     {
-        var heardSince = leader.Now - leader.Options.ElectionTimeout.Ticks;
-        return voter == leader.Id || leader.Followers.Any(each => each.Id == voter && each.AnsweredAt > heardSince);
+        var heardSince = leader.Now - (silentTimeouts * leader.Options.ElectionTimeout.Ticks);
+        return voter == leader.Id || leader.Followers.Any(
+            each => each.Id == voter && each.AnsweredAt > heardSince
+                && leader.ConditionOf(each) != MemberCondition.Stuck);
     }
 
     /// <summary>The surplus of a voter that is catching up says nothing about the data that it still lacks.</summary>
     private static bool IsLevel(Raft leader, NodeId voter) => voter == leader.Id || !leader.IsReceivingSnapshot(voter);
 
-    /// <summary>
-    /// An absent voter may come back with space, so it makes no shortage last once its last report has expired. A voter
-    /// whose log waits for space is absent, too, but goes on reporting.
-    /// </summary>
     private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest)
     {
         if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter) && IsLevel(leader, voter)))
             return null;
-        var ofMajority = leader.Configuration.Reached(voter => -(long)ShortageOf(leader, voter));
-        return new DiskVerdict(node.Options.NodeOf(shortest), (DiskShortage)(-ofMajority));
+        var disks = leader.Configuration.Members.ToDictionary(member => member.Id, each => DiskOf(leader, each.Id));
+        // Each entry needs the leader's own log, whichever majority stores it.
+        var log = Math.Max(OfMajority(disk => (long)disk.Log), (long)(ShortReportOf(leader, leader.Id)?.Log ?? 0));
+        return new DiskVerdict(
+            nodeOf(shortest), (DiskShortage)OfMajority(disk => (long)disk.Shortage),
+            OfMajority(disk => disk.LackingBytes), (LogShortage)log);
+
+        long OfMajority(Func<DiskReport, long> lackOf) => -leader.Configuration.Reached(voter => -lackOf(disks[voter]));
     }
 
-    private DiskReport? ReportOf(NodeId replica) => node.Reports.Of(node.Options.NodeOf(replica))?.Report;
+    /// <summary>
+    /// The shortage of a voter, for a verdict. One that is absent may soon come back with space. After that, it is as
+    /// good as a disk without any. A voter whose log waits for space is absent, too, but goes on reporting.
+    /// </summary>
+    private DiskReport DiskOf(Raft leader, NodeId voter) =>
+        ShortReportOf(leader, voter) ?? (IsPresent(leader, voter, TimeoutsOfAbsence) ? _enough : _lost);
 
-    private DiskShortage ShortageOf(Raft leader, NodeId voter) =>
-        voter == leader.Id ? own.Shortage : ReportOf(voter)?.Shortage ?? DiskShortage.None;
+    /// <summary>The report of any member, this one included; <see langword="null"/> without a shortage.</summary>
+    private DiskReport? ShortReportOf(Raft raft, NodeId member) =>
+        ShortageOf(raft, member) == DiskShortage.None ? null : member == raft.Id ? own.Report() : ReportOf(member);
+
+    private DiskReport? ReportOf(NodeId replica) => reports.Of(nodeOf(replica))?.Report;
+
+    private DiskShortage ShortageOf(Raft raft, NodeId voter) =>
+        voter == raft.Id ? own.Shortage : ReportOf(voter)?.Shortage ?? DiskShortage.None;
 
     private long SurplusOf(Raft leader, NodeId voter) =>
         voter == leader.Id ? own.SurplusBytes : ReportOf(voter)?.SurplusBytes ?? DiskBalance.Unknown;
@@ -151,12 +193,12 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     {
         if (voter != leader.Id)
         {
-            return node.Reports.Of(node.Options.NodeOf(voter)) is { } received
+            return reports.Of(nodeOf(voter)) is { } received
                 ? Covers(received.Report.SurplusBytes, received.EndedBytes)
                 : SeemsToHaveSpace(voter);
         }
 
-        var isAmple = node.Files.Account.IsAmple && node.Reports.Reported is null or DiskShortage.None;
+        var isAmple = account.IsAmple && reports.Reported is null or DiskShortage.None;
         return isAmple || Covers(own.SurplusBytes, EndedBytes);
     }
 
@@ -166,8 +208,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// </summary>
     private bool SeemsToHaveSpace(NodeId voter)
     {
-        var account = node.Files.Account;
-        if (account.IsAmple || _unreportedRounds.GetValueOrDefault(node.Options.NodeOf(voter)) >= RoundsForFirstReport)
+        if (account.IsAmple || _unreportedRounds.GetValueOrDefault(nodeOf(voter)) >= RoundsForFirstReport)
             return true;
         var balance = account.Balance;
         return Covers(own.SurplusBytes - balance.ReserveBytes - balance.MarginBytes, EndedBytes);
@@ -176,11 +217,11 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     private void CountUnreportedRounds()
     {
         var unreported =
-            from replica in node.Replicas
+            from replica in groups.Values
             where !replica.IsStopped && replica.Raft.Role == Role.Leader
             from follower in replica.Raft.Followers
             where ReportOf(follower.Id) is null && IsPresent(replica.Raft, follower.Id)
-            select node.Options.NodeOf(follower.Id);
+            select nodeOf(follower.Id);
         _unreportedRounds = unreported.Distinct()
             .ToDictionary(each => each, each => _unreportedRounds.GetValueOrDefault(each) + 1);
     }
@@ -189,7 +230,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     private bool Covers(long surplusBytes, long countedBytes)
     {
         var bytesLeft = surplusBytes - (CopiesOfWrite * (_admittedBytes - countedBytes));
-        return bytesLeft > 0 || (surplusBytes > 0 && -bytesLeft < node.Files.Account.Balance.UnitBytes / OverdraftPart);
+        return bytesLeft > 0 || (surplusBytes > 0 && -bytesLeft < account.Balance.UnitBytes / OverdraftPart);
     }
 
     private void HelpFollowers(GroupId group, IReplica leader)
@@ -210,7 +251,7 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
     /// <remarks>One that reports nothing comes last. It may run an older release, which ends on a full disk.</remarks>
     private NodeId? FindSuccessor(Raft leader)
     {
-        var leastBytes = node.Files.Account.Balance.UnitBytes;
+        var leastBytes = account.Balance.UnitBytes;
         var others = leader.Configuration.Voters
             .Where(voter => voter != leader.Id && IsPresent(leader, voter) && SurplusOf(leader, voter) > leastBytes)
             .ToList();
@@ -228,4 +269,6 @@ internal sealed class VoterDisks(RaftNode node, DiskMonitor own)
 /// <param name="Shortage">
 /// The shortage that no majority escapes. It is none if the next reports, or an absent voter, may bring space.
 /// </param>
-internal readonly record struct DiskVerdict(NodeId Member, DiskShortage Shortage);
+/// <param name="LackingBytes">By how much the states must shrink, so that a majority gets space.</param>
+/// <param name="Log">The shortage of the logs that no majority escapes.</param>
+internal readonly record struct DiskVerdict(NodeId Member, DiskShortage Shortage, long LackingBytes, LogShortage Log);
