@@ -82,7 +82,7 @@ internal sealed partial class HeapMonitor(RaftNode node) : IRpcService, IDisposa
     [LoggerMessage(
         LogLevel.Warning,
         "the live heap takes {Live} of {Limit} MiB, and the account of memory has {Counted} MiB. Writes and large "
-        + "calls are refused until it shrinks. If this lasts, delete keys and compact, or give this node more memory")]
+        + "calls are refused until it shrinks. If this lasts, shrink the store, or give this node more memory")]
     private static partial void LogHeapFull(ILogger logger, long live, long limit, long counted);
 
     [LoggerMessage(LogLevel.Information, "the live heap has shrunk to {Live} MiB, so all work is accepted again")]

@@ -67,7 +67,7 @@ internal sealed class ReplicaDisk<TResult>(
     private bool MayCut =>
         !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn && snapshots.HasDiskForNext;
 
-    private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile);
+    private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile) && !space.MustLetOthersEnd;
 
     /// <remarks>A snapshot in the middle of a long log would take space, and free little.</remarks>
     private bool IsSnapshotWorthwhile => (!Account.IsAmple || CannotReceive)

@@ -24,6 +24,7 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
     private int _pauseRounds;
     private int _roundsLeft;
     private bool _hasFitted;
+    private long _roomAtFailure;
 
     /// <summary>The expected length of the next full snapshot.</summary>
     public long NextBytes => Math.Max(0, Estimate + _errorBytes);
@@ -42,6 +43,10 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
 
     /// <summary>Whether the next full snapshot seems to fit.</summary>
     public bool Fits => NextBytes <= RoomBytes;
+
+    /// <summary>Whether the snapshots of other groups need its room. If all began at once, none might end.</summary>
+    public bool MustLetOthersEnd => !Account.IsAmple && Account.Balance.Files.ClaimedBytes is > 0 and var claimedBytes
+        && NextBytes + claimedBytes > RoomBytes;
 
     /// <summary>Whether it cannot fit, even if its estimate is far too high.</summary>
     public bool IsHopeless => replica.Owner.SnapshotBytes is not null && NextBytes / 2 > RoomBytes;
@@ -119,6 +124,7 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
         _pauseRounds = Math.Clamp(2 * _pauseRounds, 1, MostRounds);
         _roundsLeft = _pauseRounds;
         _hasFitted = Fits;
+        _roomAtFailure = RoomBytes + writtenBytes;
     }
 
     /// <summary>Shortens the pause before the next attempt, or ends it because there is room now.</summary>
@@ -127,7 +133,9 @@ internal sealed class SnapshotSpace(IReplicaLoop replica, Persister persister, F
         if (_roundsLeft == 0)
             return;
         var fits = Fits;
-        _roundsLeft = fits && !_hasFitted ? 0 : _roundsLeft - 1;
+        // A snapshot may have seemed to fit all along, if other groups or programs took the room while it was written.
+        var hasMoreRoom = !_hasFitted || RoomBytes > 2 * _roomAtFailure;
+        _roundsLeft = fits && hasMoreRoom ? 0 : _roundsLeft - 1;
         _hasFitted = fits;
     }
 
