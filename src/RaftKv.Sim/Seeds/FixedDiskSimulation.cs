@@ -38,6 +38,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     private readonly ManualsDisks _disks = new(configuration);
     private int _writes;
     private bool _haveFaultsEnded;
+    private bool _hasSettled;
 
     public SimCluster Cluster { get; } = new(run.World, configuration);
 
@@ -79,6 +80,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         Overfill(client);
         EndFaults();
         _world.Sleep(TimeoutsToSettle * configuration.ElectionTimeout);
+        _hasSettled = true;
         var refusal = Overfill(client);
         Require($"{refusal}".Contains("the disk of node", StringComparison.Ordinal), $"a full store says: {refusal}");
         Require(!HasShards || !$"{refusal}".Contains("compact", StringComparison.Ordinal), $"shards say: {refusal}");
@@ -106,8 +108,10 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     {
         var refusal = client.Put(key, key + 1);
         var keys = client.Keys.Count;
+        // While a fault keeps another voter away, the majority needs the small disk.
+        var mayBeFull = _disks.MayBeFullWith(keys, isSmallestNeeded: !_hasSettled);
         Require(
-            refusal is null || (refusal.Reason == KvReason.StoreFull && _disks.MayBeFullWith(keys)),
+            refusal is null || (refusal.Reason == KvReason.StoreFull && mayBeFull),
             $"with {keys} keys on disks of {_disks.BytesOfMajority} bytes, a write is refused: {refusal}");
         _writes += 2;
         if (_settings.RaisesAlarms && _writes % WritesPerCompaction == 0)

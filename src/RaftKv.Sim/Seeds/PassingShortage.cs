@@ -81,7 +81,7 @@ internal sealed class PassingShortage(
             var probe = new HealthProbe(server.Node.Loop, server.Node.Time) { Health = server.Node.Health };
             report = await probe.HealthPageAsync("");
         });
-        return report is null ? "nothing" : report.Results.Select(each => each.Problem).OfType<string>().FirstOrDefault();
+        return report is null ? "nothing" : report.Results.FirstOrDefault(each => each.Problem is not null).Problem;
     }
 
     /// <summary>Begins the shortage, and plans its end.</summary>

@@ -52,6 +52,126 @@ public sealed class FullDiskScenarios
         finish();
     });
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(StoreBytes / 2)]
+    public void A_lasting_shortage_refuses_writes_and_fails_health_only_while_it_lasts(int leftBytes) => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes, KvOptionsOfEtcd);
+        Array.ForEach(nodes, node => LeaveFree(node, leftBytes));
+        lab.Sleep(1_000);
+
+        var refusal = Assert.Throws<KvRejectedException>(() => lab.PutAll(nodes, _value));
+
+        Assert.Contains("the disk of node", refusal.Message);
+        lab.Sleep(1_000);
+        Assert.All(nodes, node => Assert.Contains("NOSPACE", FailuresOfHealth(node)));
+        Array.ForEach(nodes, node => LeaveFree(node, 100 * StoreBytes));
+        lab.Sleep(3_000);
+        Assert.All(nodes, node => Assert.Empty(FailuresOfHealth(node)));
+        lab.PutAll(nodes, _value);
+    });
+
+    [Theory]
+    [InlineData(StoreBytes * 3 / 2, false, false)]
+    [InlineData(StoreBytes * 3 / 2, true, true)]
+    [InlineData(StoreBytes / 4, true, false)]
+    public void History_is_cut_only_if_that_lets_a_write_through(int leftBytes, bool writes, bool isCut) => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 1, diskBytes: 100 * StoreBytes);
+        lab.PutAll(nodes, _value);
+        nodes[0].Post(server => server.Disk.ReclaimAsync());
+        var store = nodes[0].Server!.StateMachine;
+        var oldest = store.OldestRevision;
+        LeaveFree(nodes[0], leftBytes);
+        lab.Sleep(10_000);
+
+        var refusal = writes ? Record.Exception(() => Put(lab, nodes)) : null;
+        lab.Sleep(3_000);
+
+        Assert.Equal(isCut, store.OldestRevision > oldest);
+        Assert.Equal(writes && !isCut ? typeof(KvRejectedException) : null, refusal?.GetType());
+    });
+
+    [Fact]
+    public void A_voter_that_is_down_is_no_free_space_but_deletions_go_on_without_it() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        Machine[] followers = [.. nodes.Except([LeaderOf(nodes)])];
+        LeaveFree(followers[0], StoreBytes / 2);
+        lab.Sleep(5_000);
+        followers[1].Stop();
+        lab.Sleep(500);
+
+        var refusal = Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
+
+        Assert.Contains($"the disk of node {followers[0].Id}", refusal.Message);
+        lab.Ask(nodes, async clerk => await clerk.DeleteAsync("key0"));
+        Assert.Equal(Keys - 1, LeaderOf(nodes).Server!.StateMachine.KeyCount);
+    });
+
+    [Fact]
+    public void A_write_waits_for_a_voter_with_space_that_restarts() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        Machine[] followers = [.. nodes.Except([LeaderOf(nodes)])];
+        LeaveFree(followers[0], StoreBytes / 2);
+        lab.Sleep(5_000);
+        followers[1].Stop();
+        lab.Sleep(500);
+
+        var finish = lab.Begin(nodes, async clerk => await clerk.PutAsync("new", _value));
+        lab.Sleep(400);
+        followers[1].Serve();
+
+        finish();
+    });
+
+    [Fact]
+    public void A_write_that_may_be_applied_is_not_refused_by_a_full_log() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 1, diskBytes: 100 * StoreBytes);
+        var hasSession = false;
+        var finish = lab.Begin(nodes, async clerk =>
+        {
+            await clerk.PutAsync("first", "v");
+            hasSession = true;
+            await clerk.PutAsync("second", "v");
+        });
+        var store = nodes[0].Server!.StateMachine;
+        lab.Await("the second write", () => hasSession && store.KeyCount == Keys + 2);
+        // The answer is lost, and the client finds a full log when it gets through again.
+        var client = lab.World.Nodes[^1];
+        var link = lab.World.Network.Link(nodes[0].Host.Index, client.Index);
+        lab.World.Network.BreakConnections(nodes[0].Host.Index, client.Index);
+        link.IsUp = false;
+        LeaveFree(nodes[0], -StoreBytes);
+        lab.Sleep(4_000);
+        link.IsUp = true;
+        lab.Sleep(8_000);
+        Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
+        LeaveFree(nodes[0], 100 * StoreBytes);
+
+        finish();
+    });
+
+    [Fact]
+    public void A_snapshot_that_does_not_fit_reclaims_nothing() => Run(lab =>
+    {
+        lab.SnapshotEveryEntries = 10_000;
+        var nodes = Fill(lab, members: 1, diskBytes: 100 * StoreBytes, KvOptionsOfEtcd);
+        var revision = lab.PutAll(nodes, _value);
+        lab.Ask(nodes, async clerk => await clerk.ExecuteAsync(KvRequest.Compact(revision)));
+        lab.Sleep(1_000);
+        var disk = nodes[0].Server!.Node.Space.Own;
+        Assert.InRange(disk.Data!.ReclaimableBytes, StoreBytes, 3 * StoreBytes);
+
+        LeaveFree(nodes[0], 0);
+        lab.Sleep(3_000);
+
+        Assert.Equal(0, disk.Data.FreeBytes + disk.Data.ReclaimableBytes);
+    });
+
     [Fact]
     public void A_voter_whose_log_waits_counts_as_full_so_a_write_is_refused_instead_of_delayed() => Run(lab =>
     {
@@ -191,13 +311,23 @@ public sealed class FullDiskScenarios
         Assert.All(nodes, node => Assert.Empty(FailuresOf(node, "?voter=true")));
     });
 
-    private static string[] FailuresOf(Machine node, string query)
+    private static KvOptions KvOptionsOfEtcd => new() { MaxHistoryBytes = 0 };
+
+    private static void Put(OperatorLab lab, Machine[] nodes) =>
+        lab.Ask(nodes, async clerk => await clerk.PutAsync("new", _value));
+
+    private static string[] FailuresOfHealth(Machine node) => FailuresOf(node, probe => probe.HealthPageAsync(""));
+
+    private static string[] FailuresOf(Machine node, string query) =>
+        FailuresOf(node, probe => probe.ReadyPageAsync(query));
+
+    private static string[] FailuresOf(Machine node, Func<HealthProbe, Task<HealthReport>> ask)
     {
         HealthReport? report = null;
         node.Post(async server =>
         {
             var probe = new HealthProbe(server.Node.Loop, server.Node.Time) { Health = server.Node.Health };
-            report = await probe.ReadyPageAsync(query);
+            report = await ask(probe);
         });
         return [.. report!.Results.Where(result => result.Problem is not null).Select(result => result.Check)];
     }
@@ -205,11 +335,17 @@ public sealed class FullDiskScenarios
     private static void SetReplica(Machine node, Func<ReplicaOptions, ReplicaOptions> change) => node.Configure =
         options => options with { Server = options.Server with { Replica = change(options.Server.Replica) } };
 
-    private static Machine[] Fill(OperatorLab lab, int members, long diskBytes = long.MaxValue)
+    private static Machine[] Fill(OperatorLab lab, int members, long diskBytes = long.MaxValue, KvOptions? store = null)
     {
         lab.SegmentBytes = 4096;
         var nodes = lab.Found(members);
         Array.ForEach(nodes, node => node.Size.FixedBytes = diskBytes);
+        foreach (var node in nodes.Where(_ => store is not null))
+        {
+            node.Configure = options => options with { Server = options.Server with { KeyValue = store! } };
+            node.Serve();
+        }
+
         lab.Sleep(2_000);
         lab.PutAll(nodes, _value);
         lab.Sleep(1_000);

@@ -86,6 +86,89 @@ public sealed class ShardDiskTests
         Assert.DoesNotContain(store[3].Shards!.Shards, shard => shard.Replica.Raft.Role == Role.Leader);
     });
 
+    [Fact]
+    public void The_log_of_many_shards_fits_a_small_disk() => Run(lab =>
+    {
+        const int Shards = 16;
+        lab.SnapshotEveryEntries = 10_000;
+        var node = lab.Found(1, Shards)[0];
+        node.Size.FixedBytes = 300_000;
+        node.Configure = options => options with
+        {
+            Server = options.Server with
+            {
+                Replica = options.Server.Replica with { TrailingEntries = 5_000, TrailingBytes = 100_000 },
+                KeyValue = options.Server.KeyValue with { MaxHistoryBytes = 16_000 },
+            },
+        };
+        node.Serve(Shards);
+
+        // The last keys are written so seldom that their shards hold on to the oldest segments.
+        lab.Ask([node], async clerk =>
+        {
+            for (var write = 0; write < 1_500; write++)
+                await clerk.PutAsync($"key{(write < 400 ? write % 40 : write % 4)}", new string('v', 1_000));
+        });
+
+        Assert.Empty(node.Server!.Node.Health.Faults);
+    });
+
+    [Fact]
+    public void A_write_gets_the_space_of_the_history_of_another_shard() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 3).GrowTo(3);
+        lab.Ask(store.Running, async clerk =>
+        {
+            for (var write = 0; write < ShardKeys; write++)
+                await clerk.PutAsync(store.TagOf(1), new string('v', 1_000));
+        });
+        foreach (var node in store.Running)
+            LeaveFree(lab, node, 50_000);
+        lab.Sleep(5_000);
+
+        Assert.Empty(store.Fill([2], keys: 1));
+
+        Assert.InRange(store[1].Shards!.Shards.Sum(shard => shard.StateMachine.HistoryBytes), 0, 50_000);
+    });
+
+    [Fact]
+    public void Full_disks_show_in_the_survey_and_a_joiner_relieves_them() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 8).GrowTo(3);
+        foreach (var node in store.Running)
+            LeaveFree(lab, node, 400_000);
+        int[] shards = [.. Enumerable.Range(1, 8)];
+
+        var refusals = store.Fill(shards);
+
+        Assert.All(refusals, refusal => Assert.EndsWith("enlarge the disks, or delete keys", refusal.Split(" (")[0]));
+        Assert.Equal(8, refusals.Count);
+        lab.Ask(store.Running, async clerk =>
+        {
+            await using var administrator = new ShardAdministrator(clerk);
+            var map = await administrator.ReadAsync();
+            var survey = await administrator.SurveyAsync(map);
+            Assert.All(map.Nodes, node => Assert.InRange(survey.FullnessOf(node.Id, map) ?? 0, 0.9, 1));
+        });
+        var joiner = store.Start(4);
+        store.Run(administrator => administrator.JoinAsync([joiner]));
+        lab.Sleep(5_000);
+        Assert.Empty(store.Fill(shards, keys: 1));
+    });
+
+    [Fact]
+    public void A_joiner_takes_its_shards_from_the_fullest_disk() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 4) { Options = new() { Limits = new() { MaxStoreBytes = 1 << 30 } } };
+        store.GrowTo(3).Fill([1, 2, 3, 4], ShardKeys);
+        LeaveFree(lab, store[2], 500_000);
+        var joiner = store.Start(4);
+
+        var map = store.Run(shards => shards.JoinAsync([joiner]));
+
+        Assert.InRange(map.Shards.Count(nodes => nodes.Contains(2)), 0, 2);
+    });
+
     private static Term[] TermsOn(Machine node) => [.. node.Shards!.Shards.Select(shard => shard.Replica.Raft.Term)];
 
     private static void LeaveFree(OperatorLab lab, Machine node, long bytes)

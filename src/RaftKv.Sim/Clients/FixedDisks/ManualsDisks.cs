@@ -33,5 +33,6 @@ internal sealed class ManualsDisks(SeedConfiguration configuration)
     public long BytesOf(int id) => id <= _smallDisks ? SmallBytes : BytesOfMajority;
 
     /// <summary>Whether a store with so many keys may be refused: two snapshots and the log exceed the disks.</summary>
-    public bool MayBeFullWith(int keys) => (2L * ((keys * BytesPerKey) + HistoryBytes)) + LogBytes > BytesOfMajority;
+    public bool MayBeFullWith(int keys, bool isSmallestNeeded) =>
+        (2L * ((keys * BytesPerKey) + HistoryBytes)) + LogBytes > (isSmallestNeeded ? BytesOf(1) : BytesOfMajority);
 }
