@@ -43,6 +43,8 @@ public sealed class ShardDiskTests
     {
         var store = new GrownStore(lab, shards: 4).GrowTo(3);
         store.Fill([1, 2, 3, 4], ShardKeys);
+        foreach (var node in store.Running)
+            LeaveFree(lab, node, 450_000);
         var joiner = store.Start(4);
         LeaveFree(lab, store[4], 350_000);
 

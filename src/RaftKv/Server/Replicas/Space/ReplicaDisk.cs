@@ -51,8 +51,9 @@ internal sealed class ReplicaDisk<TResult>(
     /// <remarks>Half of the snapshot's room stays, so that it can still follow after the store has shrunk.</remarks>
     public bool IsPaused => space.IsWaiting && IsDispensable && Account.Balance.AvailableBytes < space.NextBytes / 2;
 
+    /// <remarks>The attempts at a snapshot that does not fit must not delay the refusal of writes.</remarks>
     public bool IsReclaiming =>
-        snapshots.IsSaving || raft.Snapshot != snapshots.InForce || WantsSnapshot || WantsMove;
+        snapshots.IsSaving || raft.Snapshot != snapshots.InForce || (WantsSnapshot && space.Fits) || WantsMove;
 
     public bool NeedsRounds => raft.Configuration.Members.Count > 1 || space.IsOverdue || Wait is not null;
 
