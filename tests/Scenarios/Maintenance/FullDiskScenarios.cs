@@ -131,23 +131,21 @@ public sealed class FullDiskScenarios
     public void A_write_that_may_be_applied_is_not_refused_by_a_full_log() => Run(lab =>
     {
         var nodes = Fill(lab, members: 1, diskBytes: 100 * StoreBytes);
-        var hasSession = false;
+        var network = lab.World.Network;
+        var server = nodes[0].Host.Index;
+        var client = lab.World.Nodes.Count;
         var finish = lab.Begin(nodes, async clerk =>
         {
             await clerk.PutAsync("first", "v");
-            hasSession = true;
+            network.Link(server, client).IsUp = false;
             await clerk.PutAsync("second", "v");
         });
-        var store = nodes[0].Server!.StateMachine;
-        lab.Await("the second write", () => hasSession && store.KeyCount == Keys + 2);
+        lab.Await("the second write", () => nodes[0].Server!.StateMachine.KeyCount == Keys + 2);
         // The answer is lost, and the client finds a full log when it gets through again.
-        var client = lab.World.Nodes[^1];
-        var link = lab.World.Network.Link(nodes[0].Host.Index, client.Index);
-        lab.World.Network.BreakConnections(nodes[0].Host.Index, client.Index);
-        link.IsUp = false;
-        LeaveFree(nodes[0], -StoreBytes);
+        LeaveFree(nodes[0], -2 * StoreBytes);
         lab.Sleep(4_000);
-        link.IsUp = true;
+        network.Link(server, client).IsUp = true;
+        network.BreakConnections(server, client);
         lab.Sleep(8_000);
         Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
         LeaveFree(nodes[0], 100 * StoreBytes);

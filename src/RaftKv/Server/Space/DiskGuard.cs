@@ -27,9 +27,11 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, NodeSp
     /// <summary>The most history that the disks hold; <see langword="null"/> if they have not been short.</summary>
     public long? HistoryLimitBytes { get; private set; }
 
-    /// <summary>Whether the store refuses to grow, as far as this member knows. A class is never refused.</summary>
-    public bool IsFull =>
-        space.Voters.LackOfGroup(replica) is { } bytes && !CutFrees(bytes) && !machine.State.Class.IsUsed;
+    /// <summary>Whether the store refuses to grow, as far as this member knows.</summary>
+    public bool IsFull => !IsClass && space.Voters.LackOfGroup(replica) is { } bytes && !CutFrees(bytes);
+
+    /// <summary>Nobody knows which calls of a class add data, so they all wait for space.</summary>
+    private bool IsClass => machine.State.Class.IsUsed;
 
     /// <summary>Judges a request on the leader.</summary>
     /// <param name="request">The request.</param>
@@ -52,7 +54,8 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, NodeSp
         }
 
         // The first write of a client waits for its session, and would never learn why.
-        return isFinal && verdict.Log == LogShortage.Full && request.Operation == KvOperation.OpenSession
+        var opensSession = request.Operation == KvOperation.OpenSession && !IsClass;
+        return opensSession && isFinal && verdict.Log == LogShortage.Full
             ? (DiskAnswer.RefuseAtOnce, verdict.Member)
             : null;
     }

@@ -167,7 +167,9 @@ internal sealed class WriteQueue
                 continue;
             }
 
-            if (leads && (_room.WhyClosed is not null || !_room.Fits(write.Lane, write.Bytes)))
+            // A full disk may last, so those writes must get their answer.
+            var isClosed = _room.WhyClosed is not null && !_replica.Disk.IsLogFull;
+            if (leads && (isClosed || !_room.Fits(write.Lane, write.Bytes)))
                 return;
             if (leads && bytesLeft < 0)
             {

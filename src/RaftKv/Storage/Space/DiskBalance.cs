@@ -98,8 +98,8 @@ internal readonly record struct DiskBalance(
     /// Whether the groups must let the oldest segment go. In a shared log, the few entries that one group keeps can
     /// hold on to the entries of all others.
     /// </summary>
-    public bool CallsForShorterLog =>
-        IsLogShared && IsWorthFreeing(Log.ClosedBytes, Files.NextBytes, SharesDisk ? DataSurplusBytes : LogSurplusBytes);
+    public bool CallsForShorterLog => IsLogShared
+        && IsWorthFreeing(Log.ClosedBytes, Files.NextBytes, SharesDisk ? DataSurplusBytes : LogSurplusBytes);
 
     private bool IsLogShared => Log.Groups > 1;
 

@@ -83,7 +83,7 @@ internal sealed class ReplicaDisk<TResult>(
     private bool WantsMove => HoldsOldLog && !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn
         && MovableEntries is not null;
 
-    /// <summary>The entries after the snapshot, if they are few. None moves twice, so the moves come to an end.</summary>
+    /// <summary>The entries after the snapshot, if they are few. None moves twice, so the moves end.</summary>
     private ReadOnlyMemory<LogEntry>? MovableEntries
     {
         get
