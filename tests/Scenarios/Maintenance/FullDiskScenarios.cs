@@ -144,10 +144,11 @@ public sealed class FullDiskScenarios
         // The answer is lost, and the client finds a full log when it gets through again.
         LeaveFree(nodes[0], -2 * StoreBytes);
         lab.Sleep(4_000);
+        for (var put = 0; put < 20; put++)
+            Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
         network.Link(server, client).IsUp = true;
         network.BreakConnections(server, client);
         lab.Sleep(8_000);
-        Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
         LeaveFree(nodes[0], 100 * StoreBytes);
 
         finish();

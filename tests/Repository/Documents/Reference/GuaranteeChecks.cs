@@ -42,6 +42,7 @@ internal static class GuaranteeChecks
         ("Faults/RecoveryUnderLoad.cs", [UnderLoad]),
         ("Faults/RollingRestartCheck.cs", [RollingRestart]),
         ("Seeds/FixedDiskSimulation.cs", [Disks]),
+        ("Seeds/PassingShortage.cs", [Disks]),
         ("Seeds/SickMinorityPhase.cs", [SickMinority]),
         ("Seeds/Simulation.cs", [Recovery]),
 
