@@ -48,6 +48,20 @@ internal sealed class FillingClient
         return _firstRefusal;
     }
 
+    /// <summary>Overwrites a key with a short value, as a leader election does.</summary>
+    /// <returns>The refusal; null if the store has taken the write.</returns>
+    public KvRefusal? PutShort(int key)
+    {
+        var refusal = Execute("a write", KvRequest.Put(NameOf(key), new byte[1]))[0].Refusal;
+        if (refusal is null)
+            _keys.Add(key);
+        return refusal;
+    }
+
+    /// <summary>Grants a lease that outlasts the seed, with or without shards.</summary>
+    public long GrantLease() =>
+        Require("a lease", Clerk.GrantRequestFor(NameOf(0), TimeSpan.FromHours(1)))[0].Leases![0].Id;
+
     /// <summary>Deletes the keys from one on, with one command or with one for each key.</summary>
     public void DeleteFrom(int first, bool atOnce)
     {

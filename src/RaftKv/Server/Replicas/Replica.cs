@@ -90,9 +90,9 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, Pacing, recovered.Snapshot);
         Backups = new(this, _raft, machine, persister, Snapshots, Notices, Now);
         SnapshotTransfers = new(this, _raft, persister, options, peers, space, _suspectTransfers);
-        Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
+        Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill, Storage);
         Outbox = new(peers.Send, observer);
         _commitNotice = new(_raft);
         _silence = new(_raft, platform.Time, Now);
