@@ -2,7 +2,6 @@ using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
-using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Clients;
 
