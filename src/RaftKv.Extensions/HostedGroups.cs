@@ -17,24 +17,12 @@ public sealed class HostedGroups<TResult>
 
     private readonly GroupLeadership[] _leaderships;
     private readonly TaskCompletionSource _startEnded = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly RaftOptions _options;
-    private readonly Action _startNow;
-    private readonly Func<bool> _startsAlone;
+    private volatile ExpectedServer? _expected;
     private volatile RunningNode? _node;
+    private volatile bool _startsAlone;
 
-    /// <param name="count">The number of groups.</param>
-    /// <param name="options">The settings from which the timeouts follow.</param>
-    /// <param name="startNow">Asks the host to start the server before its turn.</param>
-    /// <param name="startsAlone">
-    /// Says whether the only member has begun to start. With <c>Start=Auto</c>, the host does not wait for it.
-    /// </param>
-    internal HostedGroups(int count, RaftOptions options, Action startNow, Func<bool> startsAlone)
-    {
+    internal HostedGroups(int count) =>
         _leaderships = [.. Enumerable.Range(0, count).Select(_ => new GroupLeadership())];
-        _options = options;
-        _startNow = startNow;
-        _startsAlone = startsAlone;
-    }
 
     /// <summary>The number of groups. They are numbered from 0.</summary>
     public int Count => _leaderships.Length;
@@ -43,7 +31,7 @@ public sealed class HostedGroups<TResult>
     /// How long a caller waits for the exact outcome after its timeout. The replica looks for overdue calls in each
     /// heartbeat interval, but not while a state machine blocks the loop.
     /// </summary>
-    private TimeSpan TimeForAnswer => _options.MemberCallTimeout;
+    private TimeSpan TimeForAnswer => _expected!.Options.MemberCallTimeout;
 
     /// <summary>Submits a command at any server, with the default timeout.</summary>
     /// <inheritdoc cref="SubmitAsync(GroupId, ReadOnlyMemory{byte}, TimeSpan?, CancellationToken)"/>
@@ -129,7 +117,7 @@ public sealed class HostedGroups<TResult>
                 if (read.Outcome.Status != ReadStatus.NoLeader || !runs)
                     return read;
                 // A leader with too many reads refuses in the same way, and no change follows that.
-                var pause = LeaderOf(group) is null ? Timeout.InfiniteTimeSpan : _options.HeartbeatInterval;
+                var pause = LeaderOf(group) is null ? Timeout.InfiniteTimeSpan : _expected!.Options.HeartbeatInterval;
                 await changed.WaitAsync(pause, deadline.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
                 deadline.Token.ThrowIfCancellationRequested();
             }
@@ -158,7 +146,7 @@ public sealed class HostedGroups<TResult>
         cancellationToken.ThrowIfCancellationRequested();
         // The log keeps the bytes, and the caller may reuse its buffer.
         var copy = command.ToArray();
-        if (_startsAlone())
+        if (_startsAlone)
             await WaitForStartAsync(timeout: null, cancellationToken).ConfigureAwait(false);
         if (_node is not { IsStopped: false } node)
             return new(ProposalStatus.NotLeader, default, NodeId.None, NotRunning);
@@ -223,6 +211,14 @@ public sealed class HostedGroups<TResult>
             : gained.WaitAsync(cancellationToken);
     }
 
+    /// <summary>Lets calls wait for a server that the host will start.</summary>
+    /// <param name="options">The settings from which the timeouts follow.</param>
+    /// <param name="startNow">Asks the host to start the server before its turn.</param>
+    internal void Expect(RaftOptions options, Action startNow) => _expected = new(options, startNow);
+
+    /// <summary>Notes that the only member begins to start. With <c>Start=Auto</c>, the host does not wait.</summary>
+    internal void StartsAlone() => _startsAlone = true;
+
     /// <summary>Begins to use a node that has started. Call it on the node's loop.</summary>
     internal void Attach(LocalMachine machine, IReadOnlyList<Replica<TResult>> replicas)
     {
@@ -245,12 +241,14 @@ public sealed class HostedGroups<TResult>
             throw new ArgumentOutOfRangeException(
                 nameof(timeout), timeout, "It must be positive, and 30 days at most.");
         cancellationToken.ThrowIfCancellationRequested();
-        var whole = timeout ?? _options.CallTimeout;
+        if (_expected is not { } server)
+            return TimeSpan.Zero;
+        var whole = timeout ?? server.Options.CallTimeout;
         if (_startEnded.Task.IsCompleted)
             return whole;
 
         var since = Stopwatch.GetTimestamp();
-        _startNow();
+        server.StartNow();
         await _startEnded.Task.WaitAsync(whole, cancellationToken)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         cancellationToken.ThrowIfCancellationRequested();
@@ -265,4 +263,6 @@ public sealed class HostedGroups<TResult>
     {
         public bool IsStopped => Machine.Platform.Loop.IsStopped;
     }
+
+    private sealed record ExpectedServer(RaftOptions Options, Action StartNow);
 }

@@ -150,14 +150,17 @@ public static class ServerServices
 
         var section = new ServerSection(configuration);
         var name = NameOf(section);
-        var key = typeof(HostedGroups<TResult>);
-        var hostOf = ServerRegistration.Add(services, key, new(name, section), provider =>
+        // The groups depend on no service, because those that the server needs, such as a logger, may depend on them.
+        var groups = new HostedGroups<TResult>(count);
+        services.AddSingleton(groups);
+        ServerRegistration.Add(services, key: groups, new(name, section), provider =>
         {
             var setup = ServerSetup.Read(section, new ServerContent(HasStore: false), provider);
             var machines = new GroupMachines<TResult>((group, platform) => create(provider, group, platform));
-            return new MachineRole<TResult>(setup, provider, name, count, machines);
+            var role = new MachineRole<TResult>(setup, provider, name, groups, machines);
+            groups.Expect(setup.Server.Replica.Raft, role.Need);
+            return role;
         });
-        services.AddSingleton(provider => ((MachineRole<TResult>)hostOf(provider).Role).Groups);
         return services;
     }
 

@@ -8,27 +8,16 @@ using RaftKv.Startup;
 namespace RaftKv.Extensions;
 
 /// <summary>The groups of a user's state machine in a host.</summary>
-internal sealed class MachineRole<TResult> : ServerRole
+internal sealed class MachineRole<TResult>(
+    ServerSetup setup, IServiceProvider services, string section, HostedGroups<TResult> groups,
+    GroupMachines<TResult> machines)
+    : ServerRole(setup, services)
 {
     private readonly CancellationTokenSource _released = new();
-    private readonly string _section;
-    private readonly GroupMachines<TResult> _machines;
-    private volatile bool _startsAlone;
     private MachineNode<TResult>? _node;
     private Meter? _meter;
 
-    public MachineRole(
-        ServerSetup setup, IServiceProvider services, string section, int groups, GroupMachines<TResult> machines)
-        : base(setup, services)
-    {
-        _section = section;
-        _machines = machines;
-        Groups = new HostedGroups<TResult>(groups, setup.Server.Replica.Raft, Need, () => _startsAlone);
-    }
-
-    public HostedGroups<TResult> Groups { get; }
-
-    public override string Name => $"the state machine {_section}";
+    public override string Name => $"the state machine {section}";
 
     /// <summary>A recovery releases its own machines. It must never save one that is disposed.</summary>
     public override bool NeedsRelease => Options.Start != ServerStart.RecoverWithDataLoss;
@@ -43,18 +32,18 @@ internal sealed class MachineRole<TResult> : ServerRole
         _node?.Replicas.Select(replica => replica.Replay?.Fault).FirstOrDefault(fault => fault is not null);
 
     public override Task RecoverAsync(ServerRecovery recovery, NodePlatform platform) =>
-        recovery.RecoverGroupsAsync(_machines, Options.DataDirectory);
+        recovery.RecoverGroupsAsync(machines, Options.DataDirectory);
 
     public override StoreNodeOptions Complete(StoreNodeOptions node, NodePlatform platform) =>
-        node with { MachineGroups = Groups.Count };
+        node with { MachineGroups = groups.Count };
 
     public override async Task<IMemberNode> StartAsync(HostedNode host, StoreNodeOptions node, NodePlatform platform)
     {
-        _startsAlone = Options.Members.Count == 1;
-        _node = await host.StartAsync(
-            () => MachineNode<TResult>.StartAsync(node, _machines, platform, _released.Token));
+        if (Options.Members.Count == 1)
+            groups.StartsAlone();
+        _node = await host.StartAsync(() => MachineNode<TResult>.StartAsync(node, machines, platform, _released.Token));
         Measure(_node.Node, [.. _node.Replicas]);
-        Groups.Attach(host.Machine, _node.Replicas);
+        groups.Attach(host.Machine, _node.Replicas);
         return _node;
     }
 
@@ -63,10 +52,10 @@ internal sealed class MachineRole<TResult> : ServerRole
         // The node may still be starting. After a fault in one group, the others still run.
         _released.Cancel();
         _node?.Node.Dispose();
-        return _machines.ReleaseAsync();
+        return machines.ReleaseAsync();
     }
 
-    public override void DisposeClients() => Groups.End();
+    public override void DisposeClients() => groups.End();
 
     public override void Dispose()
     {
@@ -77,7 +66,7 @@ internal sealed class MachineRole<TResult> : ServerRole
     private void Measure(RaftNode node, Replica<TResult>[] replicas)
     {
         // One program may host several state machines, and exporters ignore the scope.
-        _meter = new Meter(new MeterOptions(KvServerMeter.Name) { Scope = Meters, Tags = [new("machine", _section)] });
+        _meter = new Meter(new MeterOptions(KvServerMeter.Name) { Scope = Meters, Tags = [new("machine", section)] });
         var metrics = new NodeMeter<TResult>(_meter, node, replicas[0], replicas);
         metrics.Gauge(
             "raftkv_groups_led", "Groups that this node leads.",

@@ -49,6 +49,31 @@ public sealed class MachineHostTests : IDisposable
     }
 
     [Fact]
+    public async Task The_groups_need_no_other_service_so_that_a_logger_or_a_unit_test_can_have_them()
+    {
+        var services = new ServiceCollection().AddStateMachine(_rig.Section(1, 1, []), (_, _) => new Divider());
+        await using var provider = services.BuildServiceProvider();
+
+        var groups = provider.GetRequiredService<HostedGroups<long>>();
+
+        Assert.Equal(ProposalStatus.NotLeader, (await groups.ProposeAsync(_first, new byte[] { 1 })).Status);
+        Assert.Equal(ProposalStatus.NotLeader, (await groups.SubmitAsync(_first, new byte[] { 1 })).Status);
+        Assert.Equal(ReadStatus.NoLeader, (await groups.ReadAsync(_first, default)).Outcome.Status);
+    }
+
+    [Fact]
+    public async Task A_machine_whose_disposal_throws_keeps_no_other_one_open()
+    {
+        Divider[] machines = [new() { FailsToClose = true }, new()];
+        var host = await _rig.StartAsync(services => services.AddStateMachine(
+            _rig.Section(1, 1, ["Start=Init"]), (_, group) => machines[group.Value], machines.Length));
+
+        await Assert.ThrowsAsync<IOException>(() => host.StopAsync());
+
+        Assert.True(machines[1].IsDisposed);
+    }
+
+    [Fact]
     public async Task A_call_that_blocks_its_thread_holds_up_no_other_group_and_its_machine_is_disposed_after_it()
     {
         var host = await StartAsync(1, members: 1, groups: 2, "Start=Init");
@@ -356,8 +381,12 @@ public sealed class MachineHostTests : IDisposable
         public Task StopAsync(CancellationToken cancellationToken) => End.Task;
     }
 
-    private sealed class Divider : IStateMachine<long>
+    private sealed class Divider : IStateMachine<long>, IDisposable
     {
+        public bool FailsToClose { get; init; }
+
+        public bool IsDisposed { get; private set; }
+
         public long Apply(LogIndex index, ReadOnlyMemory<byte> command) => 100 / command.Span[0];
 
         public long Query(ReadOnlyMemory<byte> query) => 0;
@@ -365,5 +394,7 @@ public sealed class MachineHostTests : IDisposable
         public ISnapshotCut Cut() => SmallState.Cut(default);
 
         public ISnapshotRestore BeginRestore() => SmallState.Restore(_ => { });
+
+        public void Dispose() => IsDisposed = FailsToClose ? throw new IOException("The file cannot be closed.") : true;
     }
 }

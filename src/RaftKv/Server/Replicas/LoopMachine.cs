@@ -56,5 +56,6 @@ internal sealed class LoopMachine<TResult>(IStateMachine<TResult> machine) : IRe
     {
     }
 
-    public Task ReleaseAsync() => UserObjects.DisposeAsync(machine).AsTask();
+    /// <summary>An exception of the machine goes into the task, so that it keeps no other machine open.</summary>
+    public async Task ReleaseAsync() => await UserObjects.DisposeAsync(machine);
 }
