@@ -102,6 +102,9 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
         await using (var file = File.Create(path))
             await snapshot.CopyToAsync(file, cancellationToken);
         Open();
+        // This schema has version 0. A build that stores more raises it, and this build would ignore that data.
+        if (Number("pragma user_version") is not 0 and var version)
+            throw new InvalidDataException($"The snapshot has schema {version}. Start the newer build.");
     }
 
     public void Dispose() => _database.Dispose();

@@ -33,4 +33,20 @@ public sealed class SnapshotTests : IDisposable
         await copy.RestoreAsync(snapshot, default);
         Assert.Equal(new Account(10, 1), await copy.QueryAsync("alice"u8.ToArray(), default));
     }
+
+    [Fact]
+    public async Task ASnapshotOfANewerSchemaIsRefused()
+    {
+        var path = Path.Combine(_folder.FullName, "newer.db");
+        using (var newer = new SqliteConnection($"Data Source={path};Pooling=false"))
+        {
+            newer.Open();
+            using var upgrade = new SqliteCommand("pragma user_version = 1", newer);
+            upgrade.ExecuteNonQuery();
+        }
+
+        using var ledger = new Ledger(Path.Combine(_folder.FullName, "old.db"));
+        await using var snapshot = File.OpenRead(path);
+        await Assert.ThrowsAsync<InvalidDataException>(() => ledger.RestoreAsync(snapshot, default).AsTask());
+    }
 }
