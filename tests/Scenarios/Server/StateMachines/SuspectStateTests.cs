@@ -99,8 +99,7 @@ public sealed class SuspectStateTests
     [Theory]
     [InlineData(1, 2)]
     [InlineData(1, 3)]
-    [InlineData(1, 2, 3)]
-    public void A_backup_comes_from_a_suspect_server_only_if_that_leads(params int[] suspects) => Rig.Run(async rig =>
+    public void A_backup_comes_from_the_only_sound_server(params int[] suspects) => Rig.Run(async rig =>
     {
         var lab = await RollBackAsync(rig, suspects);
         await using var clerk = new Clerk(
@@ -108,8 +107,41 @@ public sealed class SuspectStateTests
 
         var saved = await StoreBackup.SaveAsync(clerk, lab.DiskOf(9), "backup");
 
-        Assert.Equal(suspects.Length == 3, lab.Leader.Status.IsSuspect);
+        Assert.False(lab.Leader.Status.IsSuspect);
         Assert.Equal(lab.Leader.Node.Options.Address, Assert.Single(saved).Server);
+    });
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Each_server_gives_a_backup_if_all_are_suspect(bool oneIsDown) => Rig.Run(async rig =>
+    {
+        var lab = await RollBackAsync(rig, 1, 2, 3);
+        if (oneIsDown)
+            await lab.StopAsync(lab.All.First(server => server != lab.Leader).Node.Options.Id.Value);
+        await using var clerk = new Clerk(
+            rig.Platform, new() { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1", "host:2", "host:3"] });
+
+        foreach (var server in lab.All)
+        {
+            var pieces = await clerk.ReadSnapshotAsync(server.Node.Options.Address).ToListAsync();
+            Assert.Equal(pieces[0].TotalBytes, pieces.Sum(piece => piece.Data.Length));
+        }
+    });
+
+    [Fact]
+    public void A_backup_comes_from_a_sound_learner_if_all_voters_are_suspect() => Rig.Run(async rig =>
+    {
+        var lab = await RollBackAsync(rig, 1, 2, 3);
+        await lab.StartAsync(4);
+        await lab.Leader.Replica.ChangeMembershipAsync([new(MemberChangeKind.AddLearner, new NodeId(4), "host:4")]);
+        await rig.SleepAsync(BuildLab.Long);
+        await using var clerk = new Clerk(
+            rig.Platform, new() { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1"] });
+
+        var saved = await StoreBackup.SaveAsync(clerk, lab.DiskOf(9), "backup");
+
+        Assert.Equal("host:4", Assert.Single(saved).Server);
     });
 
     [Fact]

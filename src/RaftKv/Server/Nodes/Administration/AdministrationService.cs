@@ -46,7 +46,9 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
         var isRestricted = request is TransferRequest or MembershipRequest { Changes.Count: > 0 } or SnapshotRequest;
         var refusal = isRestricted ? reply.RefusalOfName ?? RefusalOf(group, reply) : null;
         var isBackup = request is SnapshotRequest { IsBackup: true };
-        if (refusal is null && isBackup && WhySuspect(replica, request) is { } difference)
+        // A transfer outlasts this server's leadership, and has a deadline of its own.
+        reply.Progress = () => request is TransferRequest ? RequestState.Advancing : RequestStates.At(replica);
+        if (refusal is null && isBackup && await WhySuspectAsync(group, replica, request) is { } difference)
         {
             // After this kind of rejection, a client asks the next server.
             reply.Reject($"A backup of this server would have a suspect state: {difference}.");
@@ -59,8 +61,6 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
             return;
         }
 
-        // A transfer outlasts this server's leadership, and has a deadline of its own.
-        reply.Progress = () => request is TransferRequest ? RequestState.Advancing : RequestStates.At(replica);
         // A client asks for many pieces at once. They take memory only as fast as it reads them.
         if (refusal is null && request is SnapshotRequest { IsFirst: false } && reply.EnterReplyQueue() is { } front)
         {
@@ -100,11 +100,28 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
     };
 
     /// <summary>A suspect server leads only if no sound one can. Its backup is then better than none.</summary>
-    private static string? WhySuspect(IReplica replica, AdministrationRequest request) =>
+    private async ValueTask<string?> WhySuspectAsync(GroupId group, IReplica replica, AdministrationRequest request) =>
         replica is { IsSuspect: true, Raft: { Role: not Role.Leader, IsWithdrawn: false } }
-        && request is SnapshotRequest { Offset: 0 }
+        && request is SnapshotRequest { Offset: 0 } && !await AreAllSuspectAsync(group, replica.Raft)
             ? "it contains a command that a build has refused"
             : replica.Owner.Difference;
+
+    /// <summary>Whether the leader and all others that answer are suspect, as after a stricter limit.</summary>
+    private async Task<bool> AreAllSuspectAsync(GroupId group, Raft raft)
+    {
+        var channels = new MemberChannels(node, group);
+        var timeout = raft.Options.MemberCallTimeout;
+        if (await channels.AskStatusAsync(raft.Leader, timeout) is not { IsSuspect: true })
+            return false;
+        var others = raft.Configuration.Members.Where(member => member.Id != raft.Id && member.Id != raft.Leader);
+        foreach (var asked in others.Select(member => channels.AskStatusAsync(member.Id, timeout)).ToArray())
+        {
+            if (await asked is { IsSuspect: false })
+                return false;
+        }
+
+        return true;
+    }
 
     /// <summary>A withdrawn replica passes no read barrier, and gets no further entries.</summary>
     private static bool CanNeverServe(IReplica replica, SnapshotRequest request) => replica.Raft.IsWithdrawn
