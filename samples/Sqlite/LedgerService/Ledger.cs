@@ -100,6 +100,9 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
         for (int length; (length = await snapshot.ReadAsync(chunk, cancellationToken)) > 0; offset += length)
             await _space.RetryAsync(() => WriteAt(offset, chunk.AsSpan(0, length)), cancellationToken);
         await _space.RetryAsync(Open, cancellationToken);
+        // This schema has version 0. A build that stores more raises it, and this build would ignore that data.
+        if (Number("pragma user_version") is not 0 and var version)
+            throw new InvalidDataException($"The snapshot has schema {version}. Start the newer build.");
     }
 
     public void Dispose()
