@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "embedded", "disks", "crossed", "shards", "grown", "sick",
+        "embedded", "disks", "crossed", "shards", "grown", "sick", "commands",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -60,6 +60,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         "shards" => ((SeedConfiguration)settings).Shards > 0,
         "grown" => ((SeedConfiguration)settings).Operator is { Grows: true },
         "sick" => ((SeedConfiguration)settings).SickMinority is not null,
+        "commands" => ((SeedConfiguration)settings).Operations is { HasTally: true },
         _ => base.HasFocus(settings, focus),
     };
 
