@@ -217,7 +217,12 @@ internal sealed class WriteAheadLog
         if (preparing is not null && !(prepared?.Length < leastBytes))
             _next = null;
         if (prepared is null && !_blanks.FitWhole)
+        {
+            // A group that is not open flushes at once. That flush must find this one, and wait for it.
+            await Task.Yield();
             AskIdleGroupsToMove();
+        }
+
         var blank = prepared?.Length >= leastBytes ? prepared : await _blanks.CreateAsync(leastBytes);
         var header = new SegmentHeader(_segments.Newest + 1, blank.Length, _lastBatch, _lastChecksum, groups);
         Moments.Reach(Moment.SegmentRolls);
