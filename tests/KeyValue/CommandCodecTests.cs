@@ -114,7 +114,7 @@ public sealed class CommandCodecTests
     [InlineData(Head + "01000700010501" + "6B0000", "operation at byte 20 is a CompareAndSwap in a transaction")]
     [InlineData(Head + "0100060000000000", "MaxScanItems at byte 18 is 0")]
     [InlineData(Head + "010003016B017600FFFFFFFF0F", "MaxValueBytes at byte 23 is 4294967295")]
-    [InlineData(Head + "0100080100", "session time-out at byte 15 is 0 ms")]
+    [InlineData(Head + "0100080100", "session timeout at byte 15 is 0 ms")]
     [Theory]
     public void A_decoding_error_names_the_position_and_the_reason(string hex, string expected)
     {

@@ -3,10 +3,10 @@ using Microsoft.Extensions.Logging;
 namespace RaftKv.Hosting.Nodes;
 
 /// <summary>
-/// Tells the operator which election time-out a store needs, once a garbage collection has outlasted the present one.
+/// Tells the operator which election timeout a store needs, once a garbage collection has outlasted the present one.
 /// The pause depends on the number of keys and on the machine, so it is measured.
 /// </summary>
-/// <param name="electionTimeout">The present election time-out.</param>
+/// <param name="electionTimeout">The present election timeout.</param>
 /// <param name="log">The node's log.</param>
 internal sealed partial class CollectionPauses(TimeSpan electionTimeout, ILogger log)
 {
@@ -19,7 +19,7 @@ internal sealed partial class CollectionPauses(TimeSpan electionTimeout, ILogger
     /// <summary>Looks at the last full collection that has stopped all threads.</summary>
     public void Check() => Note(GC.GetGCMemoryInfo(GCKind.FullBlocking).PauseDurations[0]);
 
-    /// <summary>Logs a pause, unless the time-out or an earlier advice covers it.</summary>
+    /// <summary>Logs a pause, unless the timeout or an earlier advice covers it.</summary>
     public void Note(TimeSpan pause)
     {
         if (pause < electionTimeout || pause < _advised)
@@ -31,8 +31,8 @@ internal sealed partial class CollectionPauses(TimeSpan electionTimeout, ILogger
 
     [LoggerMessage(
         LogLevel.Warning,
-        "a full garbage collection has paused this node for {Pause} ms, and the election time-out is {Timeout} ms. "
-        + "Such a pause costs a leader its term. Give all members an election time-out of at least {Advised} ms, or "
+        "a full garbage collection has paused this node for {Pause} ms, and the election timeout is {Timeout} ms. "
+        + "Such a pause costs a leader its term. Give all members an election timeout of at least {Advised} ms, or "
         + "more memory")]
     private static partial void LogLongPause(ILogger logger, long pause, long timeout, long advised);
 }

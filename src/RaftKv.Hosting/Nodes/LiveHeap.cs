@@ -62,7 +62,7 @@ internal static class LiveHeap
     }
 
     /// <summary>
-    /// The runtime lets garbage grow up to the limit, and compacting a large heap outlasts an election time-out. So a
+    /// The runtime lets garbage grow up to the limit, and compacting a large heap outlasts an election timeout. So a
     /// collection in the background begins when garbage has taken a third of the room. The rest is for its duration.
     /// </summary>
     private static bool IsBackgroundCollectionDue()

@@ -279,7 +279,7 @@ internal abstract class ServerSettings
         }
     }
 
-    /// <summary>A long election time-out says that the network is slow.</summary>
+    /// <summary>A long election timeout says that the network is slow.</summary>
     private RpcOptions ConnectionOptions()
     {
         var defaults = new RpcOptions();

@@ -192,19 +192,19 @@ public sealed partial class Clerk
         return GrantRequest(time, id) with { ForKey = key };
     }
 
-    /// <summary>Executes a request with a time-out, unless that of the options is shorter.</summary>
+    /// <summary>Executes a request with a timeout, unless that of the options is shorter.</summary>
     internal ValueTask<KvResult> ExecuteWithinAsync(
         KvRequest request, TimeSpan? timeout, CancellationToken cancellationToken, ReadOptions? reads = null) =>
         new(_operations.RunAsync(request, cancellationToken, reads, TimeoutWithin(timeout)));
 
-    /// <summary>The shorter of a time-out and that of the options.</summary>
+    /// <summary>The shorter of a timeout and that of the options.</summary>
     internal TimeSpan TimeoutWithin(TimeSpan? timeout)
     {
         var longest = _options.OperationTimeout;
         return timeout is { } given && (longest == Timeout.InfiniteTimeSpan || given < longest) ? given : longest;
     }
 
-    /// <summary>Whether the time-out of the options has passed since a time stamp.</summary>
+    /// <summary>Whether the timeout of the options has passed since a time stamp.</summary>
     internal bool HasTimedOut(long began) =>
         _options.OperationTimeout != Timeout.InfiniteTimeSpan
         && Time.GetElapsedTime(began) >= _options.OperationTimeout;

@@ -101,7 +101,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     internal NodeLoop Loop => _platform.Loop;
 
     /// <summary>
-    /// The time-out for a caller that would rather fail than wait: one attempt at a hanging leader, one during the
+    /// The timeout for a caller that would rather fail than wait: one attempt at a hanging leader, one during the
     /// election, and one at the successor.
     /// </summary>
     internal TimeSpan ShortTimeout => 3 * _options.AttemptTimeout;

@@ -19,7 +19,7 @@ public sealed record ClerkOperation(long Number, KvRequest Request)
     /// <summary>See <see cref="ReadOptions.Timeout"/>.</summary>
     internal TimeSpan? Timeout { get; init; }
 
-    /// <summary>The time stamp from which its time-out counts; <see langword="null"/>: its first attempt.</summary>
+    /// <summary>The time stamp from which its timeout counts; <see langword="null"/>: its first attempt.</summary>
     internal long? BeganAt { get; init; }
 
     /// <summary>The span of the operation; <see langword="null"/> if it is not traced.</summary>

@@ -138,7 +138,7 @@ public sealed record ClerkOptions
     internal ClerkOptions ForOneCall(TimeSpan timeout) =>
         this with { AttemptTimeout = timeout, Rpc = Rpc.ForOneCall(timeout) };
 
-    /// <summary>Raises the time-outs if a long election time-out shows that the network is slow.</summary>
+    /// <summary>Raises the timeouts if a long election timeout shows that the network is slow.</summary>
     internal ClerkOptions AllowingFor(TimeSpan electionTimeout)
     {
         var factor = electionTimeout / AttemptTimeout;

@@ -57,7 +57,7 @@ internal sealed class KeptLease
     /// <summary>Creates a lease. Call this on the Clerk's loop.</summary>
     /// <param name="clerk">The Clerk.</param>
     /// <param name="grant">The request for the lease.</param>
-    /// <param name="timeout">The time-out of the request; <see langword="null"/>: that of the options.</param>
+    /// <param name="timeout">The timeout of the request; <see langword="null"/>: that of the options.</param>
     /// <param name="waiterPermits">Limits the later requests until <see cref="EndWaiting"/>.</param>
     /// <param name="cancellationToken">Ends the call, but not the lease.</param>
     public static async Task<KeptLease> GrantAsync(

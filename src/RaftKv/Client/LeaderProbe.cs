@@ -14,7 +14,7 @@ namespace RaftKv.Client;
 /// first one waits longer if the leader's last answer was slow.
 /// </remarks>
 /// <param name="platform">The clock.</param>
-/// <param name="attemptTimeout">The time-out of an attempt. Silence for a tenth of it starts the questions.</param>
+/// <param name="attemptTimeout">The timeout of an attempt. Silence for a tenth of it starts the questions.</param>
 /// <param name="servers">The servers to ask.</param>
 /// <param name="channels">The channels to them.</param>
 /// <param name="leader">The server that the Clerk takes for the leader.</param>

@@ -147,9 +147,9 @@ internal sealed class LockQueue(Clerk clerk, LockWaiters waiters)
         }
     }
 
-    /// <summary>The time-out of one request: the rest of the caller's wait, but enough for a failover.</summary>
+    /// <summary>The timeout of one request: the rest of the caller's wait, but enough for a failover.</summary>
     /// <param name="end">The end of the caller's wait.</param>
-    /// <param name="watchTime">How long a server may hold the request. The Clerk adds this to the time-out.</param>
+    /// <param name="watchTime">How long a server may hold the request. The Clerk adds this to the timeout.</param>
     private TimeSpan? TimeoutUntil(long end, TimeSpan watchTime = default)
     {
         if (end == long.MaxValue)

@@ -10,7 +10,7 @@ internal sealed class LoopSignal
 
     public void Set() => _set.TrySetResult();
 
-    /// <summary>Waits for the signal, the time-out or the cancellation. It does not tell which came.</summary>
+    /// <summary>Waits for the signal, the timeout or the cancellation. It does not tell which came.</summary>
     public async Task WaitAsync(TimeProvider time, TimeSpan timeout, CancellationToken cancellationToken)
     {
         if (_set.Task.IsCompleted)

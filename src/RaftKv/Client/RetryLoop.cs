@@ -80,7 +80,7 @@ internal sealed class RetryLoop : IDisposable
             isProbed: budget.Servers is null);
 
     /// <summary>Tries one server after another until a response settles the request.</summary>
-    /// <param name="attempt">Sends the request once, with a time-out.</param>
+    /// <param name="attempt">Sends the request once, with a timeout.</param>
     /// <param name="budget">The budget of the operation.</param>
     /// <param name="isProbed">Whether the request is a command that the leader should answer at once.</param>
     /// <param name="isNeeded">Asked before each attempt. If it says no, the request ends without a response.</param>

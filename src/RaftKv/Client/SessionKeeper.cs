@@ -79,7 +79,7 @@ internal sealed class SessionKeeper(
             await CloseAsync(session);
     }
 
-    /// <summary>Uses a session three times per time-out while it is needed.</summary>
+    /// <summary>Uses a session three times per timeout while it is needed.</summary>
     private async Task KeepAliveAsync(ClerkSession session)
     {
         // Timers count whole milliseconds, so a shorter interval would round down to zero.

@@ -48,7 +48,7 @@ internal sealed class ShardClients(
     /// <summary>Ends the operations in all shards, and closes their sessions and connections.</summary>
     public async Task CloseAsync()
     {
-        // All at once, because each shard that does not answer takes its own time-out.
+        // All at once, because each shard that does not answer takes its own timeout.
         var closings = _clients.OfType<GroupClient>().Select(CloseAsync).ToArray();
         foreach (var closing in closings)
             await closing;

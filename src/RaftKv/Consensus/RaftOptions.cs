@@ -93,7 +93,7 @@ public sealed record RaftOptions
 
     /// <summary>
     /// How long a member waits when it asks another one, including the time to connect. A cluster on a slow network has
-    /// a long election time-out.
+    /// a long election timeout.
     /// </summary>
     internal TimeSpan MemberCallTimeout => TimeSpan.FromSeconds(1) + (2 * ElectionTimeout);
 

@@ -4,7 +4,7 @@ namespace RaftKv.Rpc;
 
 /// <summary>
 /// The attempts to connect to one address. An attempt that times out may be lost, or only slow. So one such attempt
-/// continues beside the new ones, with a time-out that grows. The new ones find the server soon after a partition, and
+/// continues beside the new ones, with a timeout that grows. The new ones find the server soon after a partition, and
 /// the overdue one finds it behind a slow name server. Use it on the loop only.
 /// </summary>
 internal sealed class ConnectAttempts : IDisposable
@@ -42,7 +42,7 @@ internal sealed class ConnectAttempts : IDisposable
     }
 
     /// <summary>
-    /// Whether the address may be a load balancer. Half of the overdue attempts then run alone for one more time-out.
+    /// Whether the address may be a load balancer. Half of the overdue attempts then run alone for one more timeout.
     /// If each connection took the same number of attempts, a round robin could always pass over the same servers.
     /// </summary>
     public bool MayBeBalanced { get; init; }

@@ -1,13 +1,13 @@
 namespace RaftKv.Rpc;
 
-/// <summary>A time-out that doubles whenever it was too short, up to two minutes.</summary>
+/// <summary>A timeout that doubles whenever it was too short, up to two minutes.</summary>
 internal sealed class GrowingTimeout(TimeSpan first)
 {
     private static readonly TimeSpan _longest = TimeSpan.FromMinutes(2);
 
     private readonly TimeSpan _first = first;
 
-    /// <summary>The time-out for the next attempt.</summary>
+    /// <summary>The timeout for the next attempt.</summary>
     public TimeSpan Current { get; private set; } = first;
 
     /// <summary>Records that an attempt has timed out.</summary>

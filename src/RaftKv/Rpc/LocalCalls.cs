@@ -4,7 +4,7 @@ using RaftKv.Platform;
 namespace RaftKv.Rpc;
 
 /// <summary>
-/// Gives calls to the node's own server what calls on a connection have: a time-out and a cancellation. Use it on the
+/// Gives calls to the node's own server what calls on a connection have: a timeout and a cancellation. Use it on the
 /// loop only.
 /// </summary>
 internal sealed class LocalCalls : ICallOwner, IDisposable
@@ -40,7 +40,7 @@ internal sealed class LocalCalls : ICallOwner, IDisposable
         return result;
     }
 
-    /// <summary>Waits for a reply, the cancellation or the time-out. A failure is a result, not an exception.</summary>
+    /// <summary>Waits for a reply, the cancellation or the timeout. A failure is a result, not an exception.</summary>
     public Task<RpcResult> WaitAsync(
         ValueTask<KvReply> reply, CallTimeout timeout, CancellationToken cancellationToken) =>
         WaitAsync(null, reply, timeout, cancellationToken);

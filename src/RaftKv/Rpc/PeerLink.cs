@@ -35,7 +35,7 @@ internal sealed class PeerLink : IRpcDialerOwner, IDisposable
     /// <param name="self">This server.</param>
     /// <param name="peer">The other server.</param>
     /// <param name="address">The other server's address.</param>
-    /// <param name="options">Limits and time-outs.</param>
+    /// <param name="options">Limits and timeouts.</param>
     public PeerLink(NodePlatform platform, RpcIdentity self, NodeId peer, string address, RpcOptions options)
     {
         _dialer = new RpcDialer(platform, self, address, peer, options, this);

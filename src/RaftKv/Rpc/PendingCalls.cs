@@ -6,7 +6,7 @@ using RaftKv.Platform;
 namespace RaftKv.Rpc;
 
 /// <summary>
-/// The calls of a channel that have no result yet. Each ends with its response, its cancellation or its time-out. Use
+/// The calls of a channel that have no result yet. Each ends with its response, its cancellation or its timeout. Use
 /// it on the loop only.
 /// </summary>
 /// <param name="platform">The loop and the clock.</param>
@@ -53,7 +53,7 @@ internal sealed class PendingCalls(NodePlatform platform, ICallOwner owner) : ID
         call.Timeout = timeout;
         call.BeganAt = platform.Time.GetTimestamp();
         var deadline = Deadline.After(platform.Time, timeout.First);
-        // Drop the deadlines of calls that have ended, or they would pile up for a whole time-out.
+        // Drop the deadlines of calls that have ended, or they would pile up for a whole timeout.
         _ = TryPeekDeadline(out _, out _);
         _deadlines.Enqueue(correlation, (deadline, correlation));
         if (deadline < _timerDue)

@@ -15,7 +15,7 @@ internal sealed class RpcChannel : IKvChannel
     /// <summary>The most silent connections that stay open for their calls.</summary>
     private const int MostFormer = 4;
 
-    /// <summary>The longest silence before a new connection, in connect time-outs.</summary>
+    /// <summary>The longest silence before a new connection, in connect timeouts.</summary>
     private const int MostSilenceFactor = 8;
 
     private readonly RpcOptions _options;
@@ -39,7 +39,7 @@ internal sealed class RpcChannel : IKvChannel
     /// <param name="expected">
     /// The server that must be at this address; <see cref="NodeId.None"/> for any server of the cluster.
     /// </param>
-    /// <param name="options">Limits and time-outs.</param>
+    /// <param name="options">Limits and timeouts.</param>
     /// <param name="group">The group that handles the requests.</param>
     public RpcChannel(
         NodePlatform platform, RpcIdentity self, string address, NodeId expected, RpcOptions options,

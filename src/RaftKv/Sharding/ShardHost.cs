@@ -248,7 +248,7 @@ public sealed class ShardHost : IDisposable
             }
 
             if (Map is { Nodes.Count: 1 })
-                Node.Life?.ProposeIfAlone();
+                Node.Incarnations.OfFirstGroup?.ProposeIfAlone();
             await Task.Delay(_interval, Node.Time);
         }
     }

@@ -321,7 +321,7 @@ internal static class ReplyCodec
         if (message.Revision < 0)
             return $"a reply has revision {message.Revision}";
         if (message.Session is { TimeoutMs: 0 or > MaxTimeoutMs })
-            return $"a session has a time-out of {message.Session.TimeoutMs} ms";
+            return $"a session has a timeout of {message.Session.TimeoutMs} ms";
         foreach (var change in message.Events?.Events_ ?? [])
             if (change.Item is null)
                 return "a change has no key";

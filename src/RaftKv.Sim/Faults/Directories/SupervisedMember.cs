@@ -167,7 +167,8 @@ internal sealed class SupervisedMember(
             return false;
         }
 
-        if (raft.IsBlank && _evidence?.ToldAt is not null && _server.Node.Life?.Durable is { Founding: not 0 })
+        if (raft.IsBlank && _evidence?.ToldAt is not null
+            && _server.Node.Incarnations.OfFirstGroup?.Durable is { Founding: not 0 })
             directories.Current.KnowsCluster = true;
         directories.Observe(raft);
         return true;

@@ -6,10 +6,10 @@ namespace RaftKv.Consensus;
 /// </summary>
 internal sealed class CommitWatch(RaftOptions options)
 {
-    /// <summary>In election time-outs: long enough for the follower's promise to end, and for an election.</summary>
+    /// <summary>In election timeouts: long enough for the follower's promise to end, and for an election.</summary>
     public const int TimeoutsOfAbsence = 3;
 
-    // In election time-outs.
+    // In election timeouts.
     private const int LeastPatience = 3;
     private const int MostPatience = 96;
 

@@ -1,6 +1,6 @@
 namespace RaftKv.Consensus;
 
-// Elections without a time-out. A refused connection shows that the leader's process has ended, unless a firewall lies.
+// Elections without a timeout. A refused connection shows that the leader's process has ended, unless a firewall lies.
 // So each voter needs its own refusal, and a leader that may hold a lease is always waited for.
 public sealed partial class Raft
 {

@@ -66,7 +66,7 @@ public sealed partial class Raft
 
     /// <summary>
     /// Whether to ignore a vote request, including its term, because a leader was heard within the shortest election
-    /// time-out. The time counts from the last contact, whatever is known about the leader since then, because leases
+    /// timeout. The time counts from the last contact, whatever is known about the leader since then, because leases
     /// rely on it. Two requests are exceptions: one from that leader itself, which has stopped leading, and one from
     /// its chosen successor, because the leader has given up its lease. A successor must be a member here, because
     /// anyone can claim to be chosen.

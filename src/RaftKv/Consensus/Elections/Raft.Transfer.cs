@@ -64,7 +64,7 @@ public sealed partial class Raft
 
     /// <summary>
     /// Transfers leadership after this leader has removed its own vote. It completed the change without counting itself
-    /// (dissertation §4.2.2). The transfer saves the others an election time-out.
+    /// (dissertation §4.2.2). The transfer saves the others an election timeout.
     /// </summary>
     private void Leave()
     {

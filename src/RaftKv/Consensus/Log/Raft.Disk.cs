@@ -3,7 +3,7 @@ namespace RaftKv.Consensus;
 // A server whose disk hangs must not lead or start an election.
 public sealed partial class Raft
 {
-    /// <summary>How many election time-outs a write may take before the disk counts as hanging.</summary>
+    /// <summary>How many election timeouts a write may take before the disk counts as hanging.</summary>
     private const int DiskPatience = 3;
 
     /// <summary>Another server may need to end one flush before it begins ours, and its disk may be slower.</summary>
@@ -49,7 +49,7 @@ public sealed partial class Raft
         BeginTransfer(successor.Id, NoCaller);
     }
 
-    /// <summary>Waits for another election time-out, because this server cannot vote for itself now.</summary>
+    /// <summary>Waits for another election timeout, because this server cannot vote for itself now.</summary>
     private void PostponeElection()
     {
         ForgetLeader();

@@ -6,12 +6,12 @@ namespace RaftKv.Consensus;
 public sealed partial class Raft
 {
     /// <summary>
-    /// A follower that is catching up may be silent for so many election time-outs. A restore fills the heap, so long
+    /// A follower that is catching up may be silent for so many election timeouts. A restore fills the heap, so long
     /// pauses are common then, and another snapshot would only repeat them.
     /// </summary>
     private const int SilentTimeoutsInCatchUp = 30;
 
-    /// <summary>How long a follower that was far behind may take for the rest, in election time-outs.</summary>
+    /// <summary>How long a follower that was far behind may take for the rest, in election timeouts.</summary>
     private const int TimeoutsToReturn = 30;
 
     private SpilledRange? _spilled;

@@ -2,7 +2,7 @@ namespace RaftKv.Consensus;
 
 /// <summary>
 /// Measures whether a follower keeps up (dissertation §4.2.1). In each round, the follower receives everything that the
-/// leader's log contained when the round began. It has caught up if a round took less than an election time-out. Then
+/// leader's log contained when the round began. It has caught up if a round took less than an election timeout. Then
 /// writes wait for it no longer than they would for an election.
 /// </summary>
 internal sealed class CatchUp

@@ -7,7 +7,7 @@ public sealed partial class Raft
     private bool _hasRemovedMembers;
     private long _forgetRemovedAt = long.MaxValue;
 
-    // A learner that starts on a busy machine may need a few time-outs before its first response.
+    // A learner that starts on a busy machine may need a few timeouts before its first response.
     private const int TimeoutsUntilLearnerIsLost = 10;
 
     /// <summary>

@@ -42,7 +42,7 @@ public sealed partial class Raft
     /// <summary>
     /// Whether a server that our configuration does not name may be the new leader. While this server hears a leader,
     /// it needs no other, so a stranger cannot depose the leader of a working cluster. If the message is from a real
-    /// new leader, the old one falls silent, and the new one is followed an election time-out later.
+    /// new leader, the old one falls silent, and the new one is followed an election timeout later.
     /// </summary>
     private bool MayLeadUnknown(in Message message) =>
         !_options.CheckQuorum || IsBlank

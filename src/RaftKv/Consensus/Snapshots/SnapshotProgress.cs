@@ -10,7 +10,7 @@ namespace RaftKv.Consensus;
 /// </remarks>
 internal sealed class SnapshotProgress(RaftOptions options)
 {
-    /// <summary>Chunks may queue for this part of an election time-out.</summary>
+    /// <summary>Chunks may queue for this part of an election timeout.</summary>
     private const int QueuedPartOfTimeout = 6;
 
     // The unanswered chunks. They lie without a gap from Offset on.

@@ -21,7 +21,7 @@ public sealed partial class Raft
 
     /// <summary>
     /// If the process was paused, the clock says nothing about the other servers or this server's disk. Restart the
-    /// time-outs.
+    /// timeouts.
     /// </summary>
     private void NoticeLateness(long now)
     {

@@ -45,7 +45,7 @@ internal sealed class ClientSessions
     private const long SlotBytes = 28;
 
     /// <summary>
-    /// How long a session must be idle before another client can replace it, unless half its time-out is shorter.
+    /// How long a session must be idle before another client can replace it, unless half its timeout is shorter.
     /// Clerks retry every second or two. This cannot be an option, because all members must decide alike.
     /// </summary>
     private const long MaxGraceMs = 10_000;
@@ -55,7 +55,7 @@ internal sealed class ClientSessions
 
     private readonly Dictionary<ClientId, ClientSession> _byClient = [];
 
-    // In the order in which sessions are replaced. There are two groups for each session time-out in use.
+    // In the order in which sessions are replaced. There are two groups for each session timeout in use.
     private readonly List<SessionsByUse> _groups = [];
     private long _sessionsBytes;
 
@@ -81,7 +81,7 @@ internal sealed class ClientSessions
     public ulong Digest => HashMixer.Mix(_sessionsDigest + (_latest?.Digest ?? 0), (ulong)NowMs);
 
     /// <summary>
-    /// All sessions: first those without unacknowledged results, then the others; within that, by time-out.
+    /// All sessions: first those without unacknowledged results, then the others; within that, by timeout.
     /// </summary>
     public IEnumerable<SessionsByUse> Groups => _groups.Where(group => group.Count > 0);
 
@@ -197,7 +197,7 @@ internal sealed class ClientSessions
         group.Oldest is { } oldest && NowMs - oldest.LastUsedMs > Math.Min(group.TimeoutMs / 2, MaxGraceMs);
 
     /// <summary>
-    /// Finds an idle session by the first release's rule: unused for half of its time-out, with or without results.
+    /// Finds an idle session by the first release's rule: unused for half of its timeout, with or without results.
     /// </summary>
     private ClientSession? IdleInFirstRelease() => _groups.Select(group => group.Oldest).OfType<ClientSession>()
         .Where(session => NowMs - session.LastUsedMs > session.TimeoutMs / 2)

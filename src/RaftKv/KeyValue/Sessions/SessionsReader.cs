@@ -52,7 +52,7 @@ internal sealed class SessionsReader(ClientSessions sessions, RecordedFormat for
         var haveResults = !_isOfFirstRelease && reader.Flag("whether sessions have results");
         var group = (haveResults, KvLimitsCodec.Timeout(ref reader));
         if (group.CompareTo(_group) <= 0)
-            throw reader.Malformed("session time-out", "is out of order");
+            throw reader.Malformed("session timeout", "is out of order");
         _sessionsLeft = reader.Varint("number of sessions");
         if (_sessionsLeft == 0)
             throw reader.Malformed("number of sessions", "is 0");

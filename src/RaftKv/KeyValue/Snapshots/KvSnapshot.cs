@@ -7,7 +7,7 @@ namespace RaftKv.KeyValue;
 /// Encodes a state in blocks. Each block begins with its length (4 bytes, little endian) and contains whole items. The
 /// first block contains the version, the revision and the number of entries. Entries follow in key order (key, value),
 /// there and in further blocks. Then come the time and the sessions in groups. A group has a flag for remembered
-/// results and a time-out, both ascending, and the number of its sessions. Its sessions are in order of their last use:
+/// results and a timeout, both ascending, and the number of its sessions. Its sessions are in order of their last use:
 /// client id, index and time of the last use (each as the difference from the previous session), first unacknowledged
 /// request, remembered results. The last block contains the state hash. Since version 6, which is used when the store
 /// keeps history, the header also contains the revisions where history began and from which on it can be read, the

@@ -10,10 +10,10 @@ namespace RaftKv.Server;
 internal sealed class ClassMembers(
     Raft raft, MemberChannels channels, BackgroundWork background, TimeProvider time, Func<ClassReport> own)
 {
-    /// <summary>The time between two questions to a member that answers, in election time-outs.</summary>
+    /// <summary>The time between two questions to a member that answers, in election timeouts.</summary>
     public const int TimeoutsBetweenQuestions = 3;
 
-    /// <summary>For how many election time-outs the clock of a silent member still counts.</summary>
+    /// <summary>For how many election timeouts the clock of a silent member still counts.</summary>
     private const int TimeoutsOfClock = 30;
 
     private readonly List<Peer> _peers = [];

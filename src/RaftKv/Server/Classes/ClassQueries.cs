@@ -23,7 +23,7 @@ internal sealed class ClassQueries(
     /// <summary>The most queries before commands get their turn again.</summary>
     private const int MaxBatch = 16;
 
-    /// <summary>How long an attempt waits for its result. This is far less than its time-out.</summary>
+    /// <summary>How long an attempt waits for its result. This is far less than its timeout.</summary>
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
 
     private static readonly KvReply _stillRuns = new(KvStatus.Busy, "the query still runs");

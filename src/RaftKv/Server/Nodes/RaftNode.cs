@@ -47,7 +47,7 @@ public sealed class RaftNode : IDisposable
         _identity = new NodeIdentity(_groups.Values);
         _peers = new PeerAdmission(options, _groups.Values);
         _founding = new GroupFounding(options, platform, _identity, _groups.Values);
-        Lives = new NodeIncarnation(options, _identity, platform with { Disk = Disk });
+        Incarnations = new NodeIncarnation(options, _identity, platform with { Disk = Disk });
         Clients = new NodeAccess(options.Permissions);
         var roles = new PeerRoles(_groups, options.NodeOf);
         var self = new RpcIdentity(options.ClusterId, options.Id, options.Address)
@@ -90,9 +90,9 @@ public sealed class RaftNode : IDisposable
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
         Register(ServiceId.Arrivals, busy);
-        _commands = new CommandExchange(_groups, Links, Lives, platform.Entropy);
+        _commands = new CommandExchange(_groups, Links, Incarnations, platform.Entropy);
         Register(ServiceId.Commands, _commands);
-        var gate = new MessageGate(_groups, _identity, Lives, _peers, Links);
+        var gate = new MessageGate(_groups, _identity, Incarnations, _peers, Links);
         Register(
             ServiceId.Consensus,
             new ConsensusService(options.Id, gate.Receive, options.NodeOf) { Links = Links, BusyLinks = busy });
@@ -109,17 +109,14 @@ public sealed class RaftNode : IDisposable
     public ulong Founding => _identity.Stored;
 
     /// <summary>See <see cref="ClusterIncarnation.Id"/>.</summary>
-    internal ulong Incarnation => Lives.Id;
+    internal ulong Incarnation => Incarnations.Id;
 
     /// <inheritdoc cref="ClusterIncarnation.IsDecidedDurably"/>
-    internal bool HasEnteredCluster => Life?.IsDecidedDurably ?? true;
+    internal bool HasEnteredCluster => Incarnations.OfFirstGroup?.IsDecidedDurably ?? true;
 
-    internal NodeIncarnation Lives { get; }
+    internal NodeIncarnation Incarnations { get; }
 
     internal NodeIdentity Identity => _identity;
-
-    /// <inheritdoc cref="NodeIncarnation.OfFirstGroup"/>
-    internal ClusterIncarnation? Life => Lives.OfFirstGroup;
 
     internal RaftNodeOptions Options => _options;
 
@@ -270,7 +267,7 @@ public sealed class RaftNode : IDisposable
         Space.Start(options.Raft.ElectionTimeout);
         replica.Notices.Changed += () => _outages.Update(group, replica);
         if (isFirst)
-            Lives.Attach(replica);
+            Incarnations.Attach(replica);
         if (founds && hasRun)
             _founding.NoteRepeated(replica);
         if (!replica.Raft.IsBlank)
@@ -314,7 +311,7 @@ public sealed class RaftNode : IDisposable
         await StopGroupAsync(group);
         var storage = await OpenStorageAsync(FirstStart.Refused);
         if (group == GroupId.First)
-            await Lives.OutliveFirstGroupAsync();
+            await Incarnations.OutliveFirstGroupAsync();
         await _identity.KeepAsync();
         await storage.DeleteGroupAsync(stored);
         if (_groups.Count > 0 || storage.Unopened.Count > 0)
@@ -325,7 +322,7 @@ public sealed class RaftNode : IDisposable
         }
 
         await _identity.ForgetAsync();
-        await Lives.ForgetAsync();
+        await Incarnations.ForgetAsync();
     }
 
     /// <summary>The replicas whose data is on the disk, and which are not running.</summary>
@@ -375,7 +372,7 @@ public sealed class RaftNode : IDisposable
         {
             await (await _storage!).CloseGroupAsync(_options.StoredAs(group, replica.Raft.Id), entries);
             if (group == GroupId.First)
-                await Lives.TakeBackAsync();
+                await Incarnations.TakeBackAsync();
         }
         catch (ObjectDisposedException) when (_disposed)
         {
@@ -396,7 +393,7 @@ public sealed class RaftNode : IDisposable
         async Task<NodeStorage> OpenAsync()
         {
             var storage = await Files.OpenAsync(firstStart);
-            await _identity.OpenedAsync(storage, await Lives.ReadAsync(), hasShards: _options.NodesReturn);
+            await _identity.OpenedAsync(storage, await Incarnations.ReadAsync(), hasShards: _options.NodesReturn);
             return storage;
         }
     }

@@ -61,7 +61,7 @@ internal sealed class ApplyLagMonitor
 
     /// <summary>
     /// Whether a request must come again later, because this leader has not applied an entry that it committed an
-    /// election time-out ago.
+    /// election timeout ago.
     /// </summary>
     public bool Refuses(KvRequest request) =>
         Current is { } measurement && AgeOf(measurement) >= _limit && !CannotWait(request);

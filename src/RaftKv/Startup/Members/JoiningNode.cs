@@ -46,7 +46,7 @@ internal sealed partial class JoiningNode
     /// <summary>Guards a node that has just started, if it has no data.</summary>
     public static void Guard(RaftNode node, IReplica replica, StoreNodeOptions options, ILogger log)
     {
-        if (node is not { Founding: 0, Life: { } life } || !replica.Raft.IsBlank)
+        if (node is not { Founding: 0, Incarnations.OfFirstGroup: { } life } || !replica.Raft.IsBlank)
             return;
         var joining = new JoiningNode(node, replica, life, options, log);
         node.Identity.MayJoin = joining.MayJoin;

@@ -74,7 +74,7 @@ internal static class MemberStart
     public static void Guard(RaftNode node, IReplica first, StoreNodeOptions options, ILogger log)
     {
         if (options.Plan is { } plan)
-            node.Lives.MayEnterLate = new LateFounder(node, first, options.Server, plan).MayHear;
+            node.Incarnations.MayEnterLate = new LateFounder(node, first, options.Server, plan).MayHear;
         JoiningNode.Guard(node, first, options, log);
         node.Health.Configured = options.Members;
     }

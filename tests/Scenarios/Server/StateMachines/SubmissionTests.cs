@@ -115,9 +115,9 @@ public sealed class SubmissionTests
         var (raft, node) = (lab[2].Replica.Raft, lab[2].Node);
         var link = node.Links.LinkTo(raft.Leader, raft.Configuration)!;
 
-        link.Send(new ForwardedCommand(raft.Term, 1, "a"u8.ToArray()), GroupId.First, node.Lives.Stamp);
-        link.Send(new ForwardedCommand(raft.Term, 1, "a"u8.ToArray()), GroupId.First, node.Lives.Stamp);
-        link.Send(new ForwardedCommand(raft.Term.Next, 2, "b"u8.ToArray()), GroupId.First, node.Lives.Stamp);
+        link.Send(new ForwardedCommand(raft.Term, 1, "a"u8.ToArray()), GroupId.First, node.Incarnations.Stamp);
+        link.Send(new ForwardedCommand(raft.Term, 1, "a"u8.ToArray()), GroupId.First, node.Incarnations.Stamp);
+        link.Send(new ForwardedCommand(raft.Term.Next, 2, "b"u8.ToArray()), GroupId.First, node.Incarnations.Stamp);
         ((IReplica)lab[1].Replica).Receive(new NodeId(9), new ForwardedCommand(raft.Term, 3, "c"u8.ToArray()));
         await rig.SleepAsync(BuildLab.Long);
 

@@ -26,7 +26,7 @@ internal sealed class NewMemberCheck(KeptChannels channels, RpcIdentity self)
     /// <returns>Why a node cannot be added (yet); <see langword="null"/> if all can.</returns>
     public async Task<KvReply?> RunAsync(ulong founding, IEnumerable<MemberChange> changes, TimeSpan patience)
     {
-        // The Clerk tries again until its time-out.
+        // The Clerk tries again until its timeout.
         if (_running >= MostAtATime)
             return new KvReply(KvStatus.Busy, $"the leader is checking the new members of {_running} other requests");
         ChannelTarget[] targets =
@@ -76,7 +76,7 @@ internal sealed class NewMemberCheck(KeptChannels channels, RpcIdentity self)
             RpcOutcome.Rejected => null,
             RpcOutcome.Refused => new KvReply(
                 KvStatus.Rejected, $"the server at {added.Address} refuses this cluster: {result.Reason}"),
-            // The node may be starting. The Clerk retries until its time-out.
+            // The node may be starting. The Clerk retries until its timeout.
             _ => new KvReply(
                 KvStatus.Busy,
                 $"{added.Node.Name} does not answer at {added.Address} ({result.Reason}); {Advice(result.TlsFault)}"),

@@ -9,7 +9,7 @@ namespace RaftKv.Server;
 /// <param name="successor">The new leader; none: the leader chooses a voter.</param>
 internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId successor)
 {
-    /// <summary>The election time-outs for the successor's election, and for the next one if it loses.</summary>
+    /// <summary>The election timeouts for the successor's election, and for the next one if it loses.</summary>
     private const int TimeoutsForElection = 4;
 
     public async Task<KvReply> RunAsync() => await replica.TransferAsync(successor) switch
@@ -19,7 +19,7 @@ internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId 
         TransferStatus.NoVoter => new KvReply(KvStatus.Rejected, WhyNoVoter()),
         TransferStatus.TimedOut => new KvReply(
             KvStatus.Rejected,
-            "the chosen server did not take over within an election time-out; the leader stays for now, "
+            "the chosen server did not take over within an election timeout; the leader stays for now, "
             + "but a slow server may still take over"),
         _ => new KvReply(KvStatus.Busy, "a transfer of leadership is already in progress"),
     };

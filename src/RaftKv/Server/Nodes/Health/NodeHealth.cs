@@ -41,7 +41,7 @@ internal sealed class NodeHealth : IDisposable
             : null);
     }
 
-    /// <summary>How long a check waits for other members: a second, or an election time-out if that is more.</summary>
+    /// <summary>How long a check waits for other members: a second, or an election timeout if that is more.</summary>
     public TimeSpan LongestWait { get; private set; } = HealthCheck.Timeout;
 
     /// <summary>The longest time that <see cref="CheckAsync"/> takes on a loop that runs.</summary>
@@ -97,7 +97,7 @@ internal sealed class NodeHealth : IDisposable
 
     private IEnumerable<Raft> Rafts => _node.Groups.Select(group => _node.Find(group)!.Raft);
 
-    /// <summary>Allows for the network of a group with this election time-out.</summary>
+    /// <summary>Allows for the network of a group with this election timeout.</summary>
     public void AllowFor(TimeSpan electionTimeout)
     {
         if (electionTimeout > LongestWait)

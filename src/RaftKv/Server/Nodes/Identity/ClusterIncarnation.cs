@@ -27,7 +27,7 @@ internal enum IncarnationVerdict
 /// </summary>
 internal sealed partial class ClusterIncarnation
 {
-    /// <summary>A first group that works settles the incarnation within so many election time-outs.</summary>
+    /// <summary>A first group that works settles the incarnation within so many election timeouts.</summary>
     private const int TimeoutsToSettle = 30;
 
     /// <summary>

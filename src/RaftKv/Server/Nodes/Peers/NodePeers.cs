@@ -8,7 +8,7 @@ internal static class NodePeers
 {
     public static ReplicaPeers Of(
         RaftNode node, CommandExchange commands, GroupId group, Func<Configuration> members) =>
-        new((in Message message) => node.Links.Send(group, message, members(), node.Lives.Stamp))
+        new((in Message message) => node.Links.Send(group, message, members(), node.Incarnations.Stamp))
         {
             MaxCommandBytes = node.Options.Rpc.MaxPayloadBytes,
             NodesReturn = node.Options.NodesReturn,
@@ -18,6 +18,6 @@ internal static class NodePeers
             NextCommandNumber = commands.NextNumber,
             LacksDiskSpace = learner => node.Space.Voters.IsTooFullForVote(group, learner),
             TakesWindow = peer => node.Links.VersionOf(peer) >= ProtocolVersions.WithParts,
-            MayApply = entry => group != GroupId.First || node.Life?.MayApply(entry) != false,
+            MayApply = entry => group != GroupId.First || node.Incarnations.OfFirstGroup?.MayApply(entry) != false,
         };
 }

@@ -14,7 +14,7 @@ internal sealed class LeaderSilence(Raft raft, TimeProvider time, Func<long> now
     private readonly LinkedList<TaskCompletionSource> _waiting = [];
     private readonly List<TaskCompletionSource<NodeId>> _waitingForLeader = [];
 
-    /// <summary>Waits until the replica hears a leader or leads, but no longer than an election time-out.</summary>
+    /// <summary>Waits until the replica hears a leader or leads, but no longer than an election timeout.</summary>
     /// <param name="longest">A further limit of the wait.</param>
     public async ValueTask WaitForEndAsync(TimeSpan longest)
     {
