@@ -253,11 +253,15 @@ internal sealed class VoterDisks(
     {
         var leastBytes = account.Balance.UnitBytes;
         var others = leader.Configuration.Voters
-            .Where(voter => voter != leader.Id && IsPresent(leader, voter) && SurplusOf(leader, voter) > leastBytes)
+            .Where(voter => voter != leader.Id && IsPresent(leader, voter) && DoesBetter(voter))
             .ToList();
         return others.Count > 0 && IsMajority(leader, others.Contains)
             ? others.MaxBy(voter => (IsCurrent(voter), ReportOf(voter)?.SurplusBytes ?? 0))
             : null;
+
+        // A leader with a full log takes no deletion either, so any log with room is better.
+        bool DoesBetter(NodeId voter) =>
+            SurplusOf(leader, voter) > leastBytes || (own.IsLogFull && ReportOf(voter)?.Log < LogShortage.Full);
 
         bool IsCurrent(NodeId voter) =>
             leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Current);
