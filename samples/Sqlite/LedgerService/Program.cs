@@ -28,4 +28,12 @@ app.MapGet("/accounts/{name}", async (string name, HostedGroups<Account> ledger,
         : Results.Text($"{outcome.Status}", statusCode: 503);
 });
 
-app.Run();
+var stopping = app.Lifetime.ApplicationStopping;
+try
+{
+    app.Run();
+}
+catch (OperationCanceledException) when (stopping.IsCancellationRequested)
+{
+    // A host throws if it is stopped during its start, which may wait long for disk space.
+}

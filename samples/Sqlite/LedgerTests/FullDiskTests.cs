@@ -1,4 +1,7 @@
+using System.Diagnostics;
 using System.IO.Pipelines;
+using System.Net;
+using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using Microsoft.Data.Sqlite;
 using RaftKv.Consensus;
@@ -54,6 +57,42 @@ public sealed class FullDiskTests : IDisposable
         File.Delete(path);
         await restoring;
         Assert.Equal(new Account(10, 1), await copy.QueryAsync("alice"u8.ToArray(), default));
+    }
+
+    [Fact]
+    public async Task SigtermEndsAStartThatWaitsForSpace()
+    {
+        // The data directory is the test's folder. The database lies beside it, in a file system without any space.
+        string[] arguments =
+        [
+            Path.GetFullPath("LedgerService.dll"), "--Raft:Id=1", "--Raft:Start=Init", "--urls=http://127.0.0.1:0",
+            $"--Raft:Members:1=127.0.0.1:{FreePort()}", "--Raft:DataDirectory=/proc/self/cwd",
+        ];
+        using var server = Process.Start(new ProcessStartInfo("dotnet", arguments)
+        {
+            WorkingDirectory = _folder.FullName,
+            RedirectStandardOutput = true,
+        })!;
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        await using var kill = deadline.Token.Register(server.Kill);
+        string? line;
+        do
+            line = await server.StandardOutput.ReadLineAsync();
+        while (line is not null && !line.Contains("the disk has no room", StringComparison.Ordinal));
+        Assert.NotNull(line);
+
+        using var signal = Process.Start("sh", ["-c", $"kill {server.Id}"]);
+        await server.StandardOutput.ReadToEndAsync();
+        await server.WaitForExitAsync();
+
+        Assert.Equal(0, server.ExitCode);
+    }
+
+    private static int FreePort()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        return ((IPEndPoint)listener.LocalEndpoint).Port;
     }
 
     /// <summary>At this limit, SQLite fails with the error of a full disk.</summary>
