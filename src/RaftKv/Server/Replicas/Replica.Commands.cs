@@ -60,18 +60,8 @@ public sealed partial class Replica<TResult>
         if (WhyRefused(command) is { } problem)
             throw new ArgumentException(problem);
         return HasStopped() ? Task.FromResult(Stopped<TResult>())
-            : _machine.DiskWait is { } disk ? SubmitUnlessFullAsync(disk, command, timeout, cancellationToken)
-            : Submissions.SubmitAsync(command, timeout, cancellationToken);
-    }
-
-    /// <summary>Submits a command, and gives it up as soon as the machine waits for disk space.</summary>
-    private async Task<ProposalOutcome<TResult>> SubmitUnlessFullAsync(
-        MachineDiskWait disk, ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellationToken)
-    {
-        if (disk.IsWaiting)
-            return _machineWaits;
-        using var either = CancellationTokenSource.CreateLinkedTokenSource(disk.Token, cancellationToken);
-        return await Submissions.SubmitAsync(command, timeout, either.Token);
+            : _machine.DiskWait is { IsWaiting: true } ? Task.FromResult(_machineWaits)
+            : Submissions.SubmitAsync(command, timeout, cancellationToken, _machine.DiskWait?.Token ?? default);
     }
 
     /// <summary>Proposes a command that is known to be readable and small enough.</summary>

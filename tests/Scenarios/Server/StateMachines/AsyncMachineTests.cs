@@ -170,11 +170,72 @@ public sealed class AsyncMachineTests
         await rig.UntilAsync(() => fault is FormatException, Rig.Moment);
     });
 
+    [Fact]
+    public void A_full_disk_ends_the_calls_under_way_and_a_refused_one_never_reaches_the_machine() =>
+        Rig.Run(async rig =>
+        {
+            var (alone, _) = await FoundAsync(rig, count: 1);
+            alone.Machine.Hold();
+            var proposed = alone.ProposeAsync("a");
+            var submitted = alone.SubmitAsync("b");
+            await rig.SleepAsync(Rig.Moment);
+            var query = alone.Replica.QueryAsync(default);
+
+            alone.Machine.WaitsForDiskSpace = true;
+            await rig.UntilAsync(() => proposed.IsCompleted && submitted.IsCompleted && query.IsCompleted, _long);
+
+            Assert.Equal(ProposalStatus.Unknown, (await proposed).Status);
+            Assert.Equal(ProposalStatus.Unknown, (await submitted).Status);
+            Assert.Equal(ReadStatus.Busy, (await query).Outcome.Status);
+            Assert.Equal(ProposalStatus.Busy, (await alone.ProposeAsync("x")).Status);
+            Assert.Equal(ProposalStatus.Busy, (await alone.SubmitAsync("y")).Status);
+            alone.Machine.WaitsForDiskSpace = false;
+            alone.Machine.Release();
+            await rig.SleepAsync(_long);
+            Assert.Equal("abc", (await alone.ProposeAsync("c")).Result);
+            Assert.DoesNotContain("query", alone.Machine.Calls);
+        });
+
+    [Theory]
+    [InlineData("query")]
+    [InlineData("apply")]
+    public void The_balance_gives_no_group_back_to_a_machine_that_waits_for_disk_space(string call) =>
+        Rig.Run(async rig =>
+        {
+            var nodes = NodesOf(rig, count: 3, spreadsLeaders: true);
+            var full = new List<Running>();
+            for (var group = 0; group < 6; group++)
+                full.Add((await StartGroupAsync(rig, nodes, new GroupId(group))).All[0]);
+            await rig.SleepAsync(24 * _long);
+            foreach (var member in full)
+            {
+                member.Machine.Hold();
+                _ = call == "query" ? member.Replica.QueryAsync(default) : (Task)member.SubmitAsync("a");
+            }
+
+            await rig.SleepAsync(Rig.Moment);
+            var terms = Terms();
+
+            full.ForEach(member => member.Machine.WaitsForDiskSpace = true);
+            await rig.SleepAsync(24 * _long);
+
+            // Two groups leave the node, and the balance may pass one on.
+            Assert.InRange(Terms() - terms, 2, 3);
+            full.ForEach(member => member.Machine.WaitsForDiskSpace = false);
+            full.ForEach(member => member.Machine.Release());
+            await rig.UntilAsync(() => full.Count(member => member.Replica.Raft.Role == Role.Leader) == 2, 24 * _long);
+
+            long Terms() => full.Sum(member => member.Replica.Raft.Term.Value);
+        });
+
     private static ReplicaOptions OptionsOf(RaftNode node) =>
         new() { Raft = new() { Id = node.Options.Id }, MaxLogBytes = LogBytes, TrailingEntries = 0 };
 
     private static Task<(Running Leader, Running[] All)> FoundAsync(
-        Rig rig, int count, Func<ReplicaOptions, ReplicaOptions>? configure = null)
+        Rig rig, int count, Func<ReplicaOptions, ReplicaOptions>? configure = null) =>
+        StartGroupAsync(rig, NodesOf(rig, count), GroupId.First, configure);
+
+    private static RaftNode[] NodesOf(Rig rig, int count, bool spreadsLeaders = false)
     {
         var nodes = Enumerable.Range(1, count).Select(id => new RaftNode(
             new()
@@ -183,10 +244,10 @@ public sealed class AsyncMachineTests
                 Id = new NodeId(id),
                 Address = $"host:{id}",
                 Storage = new() { SegmentBytes = 256 * 1024, SnapshotChunkBytes = 4096 },
-                SpreadLeaders = false,
+                SpreadLeaders = spreadsLeaders,
             },
             rig.Platform with { Disk = new Subdirectory(rig.Platform.Disk, $"n{id}", () => Task.CompletedTask) }));
-        return StartGroupAsync(rig, [.. nodes], GroupId.First, configure);
+        return [.. nodes];
     }
 
     private static async Task<(Running Leader, Running[] All)> StartGroupAsync(
@@ -210,5 +271,8 @@ public sealed class AsyncMachineTests
     {
         public Task<ProposalOutcome<string>> ProposeAsync(string text) =>
             Replica.ProposeAsync(Encoding.UTF8.GetBytes(text));
+
+        public Task<ProposalOutcome<string>> SubmitAsync(string text) =>
+            Replica.SubmitAsync(Encoding.UTF8.GetBytes(text));
     }
 }

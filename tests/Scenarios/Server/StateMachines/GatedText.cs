@@ -43,6 +43,8 @@ internal sealed class GatedText : IAsyncStateMachine<string>
 
     public bool IsRunning { get; private set; }
 
+    public bool WaitsForDiskSpace { get; set; }
+
     public CancellationToken LastToken { get; private set; }
 
     /// <summary>Lets each call wait until <see cref="Release"/>, whatever its token says.</summary>

@@ -295,7 +295,10 @@ internal sealed class AdministrationService(RaftNode node, RpcIdentity self) : I
             HasLostFiles = raft.IsWithdrawn,
             Incarnation = node.Incarnation,
             Groups = node.GroupCount > 1 ? (node.GroupCount, node.LedGroupCount) : default,
-            ElectionPriority = node.IsLeaving ? 0 : raft.Options.ElectionPriority,
+            // The balance must give no group to a replica that would hand it back at once.
+            ElectionPriority = node.IsLeaving || replica.Owner.LackOfSpace is not null
+                ? 0
+                : raft.Options.ElectionPriority,
             Refused = node.RefusedServers.Latest,
             Followers =
             [

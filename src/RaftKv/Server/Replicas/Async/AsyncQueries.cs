@@ -22,52 +22,60 @@ internal sealed class AsyncQueries<TResult>(
     /// Answers a query. The answer is Busy if the waiting ones take half as much memory as the log may, or if the
     /// machine waits for disk space.
     /// </summary>
-    public async Task<(ReadOutcome Outcome, TResult? Answer)> AskAsync(
+    public Task<(ReadOutcome Outcome, TResult? Answer)> AskAsync(
         Replica<TResult> replica, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
+        var caller = new Caller(replica.Raft);
         var limitBytes = Math.Max(LeastLimitBytes, replica.Snapshots.MaxLogBytes / 2);
         if (_count >= replica.Raft.Options.MaxWaitingReads || _bytes >= limitBytes || disk.IsWaiting)
-            return (new ReadOutcome(ReadStatus.Busy, replica.Raft.Leader), default);
-
-        var answering = AnswerAsync(replica, query, cancellationToken);
-        return answering.IsCompleted || await EndsBeforeDiskIsFullAsync(answering)
-            ? await answering
-            : (new ReadOutcome(ReadStatus.Busy, replica.Raft.Leader), default);
+            caller.Refuse();
+        else
+            _ = ServeAsync(caller, replica.ReadAsync(), query, cancellationToken);
+        return caller.Task;
     }
 
-    private async Task<bool> EndsBeforeDiskIsFullAsync(Task work)
+    private async Task ServeAsync(
+        Caller caller, Task<ReadOutcome> barrier, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
-        var first = new TaskCompletionSource<bool>();
-        using var full = disk.Token.Register(() => first.TrySetResult(false));
-        work.GetAwaiter().OnCompleted(() => first.TrySetResult(true));
-        return await first.Task;
-    }
-
-    private async Task<(ReadOutcome Outcome, TResult? Answer)> AnswerAsync(
-        Replica<TResult> replica, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
-    {
-        var barrier = replica.ReadAsync();
+        using var full = disk.Token.UnsafeRegister(static caller => ((Caller)caller!).Refuse(), caller);
         _count++;
         _bytes += query.Length + OverheadBytes;
         try
         {
             var outcome = await barrier;
-            if (outcome.Status != ReadStatus.Ready)
-                return (outcome, default);
-            var (isAnswered, answer) = await calls.EnqueueAsync(() => RunAsync(query, cancellationToken));
-            return (isAnswered ? outcome : new ReadOutcome(ReadStatus.NoLeader, NodeId.None), answer);
+            TResult? answer = default;
+            if (outcome.Status == ReadStatus.Ready)
+            {
+                (var isAnswered, answer) = await calls.EnqueueAsync(() => RunAsync(caller, query, cancellationToken));
+                outcome = isAnswered ? outcome : new ReadOutcome(ReadStatus.NoLeader, NodeId.None);
+            }
+
+            Release(query);
+            caller.TrySetResult((outcome, answer));
         }
-        finally
+        catch (Exception failure)
         {
-            _count--;
-            _bytes -= query.Length + OverheadBytes;
+            Release(query);
+            // A task that fails after its caller has left would be reported as unobserved.
+            if (failure is OperationCanceledException && cancellationToken.IsCancellationRequested)
+                caller.TrySetCanceled(cancellationToken);
+            else
+                caller.TrySetException(failure);
         }
     }
 
-    private async Task<(bool IsAnswered, TResult? Answer)> RunAsync(
-        ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    /// <summary>Frees the place of a query before its caller runs, which may ask again.</summary>
+    private void Release(ReadOnlyMemory<byte> query)
     {
-        if (!calls.IsUsable)
+        _count--;
+        _bytes -= query.Length + OverheadBytes;
+    }
+
+    private async Task<(bool IsAnswered, TResult? Answer)> RunAsync(
+        Caller caller, ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
+    {
+        // A caller that was refused meanwhile may have reused the memory of its query.
+        if (!calls.IsUsable || caller.Task.IsCompleted)
             return default;
         cancellationToken.ThrowIfCancellationRequested();
         using var either = CancellationTokenSource.CreateLinkedTokenSource(calls.Stopping, cancellationToken);
@@ -79,5 +87,10 @@ internal sealed class AsyncQueries<TResult>(
         {
             return default;
         }
+    }
+
+    private sealed class Caller(Raft raft) : TaskCompletionSource<(ReadOutcome Outcome, TResult? Answer)>
+    {
+        public void Refuse() => TrySetResult((new ReadOutcome(ReadStatus.Busy, raft.Leader), default));
     }
 }

@@ -43,9 +43,9 @@ internal sealed class Submissions<TResult>(
         raft.HasLeaderAndData && (raft.Leader, raft.Term) != _leaving && dropped is not { IsHeldUp: true };
 
     public Task<ProposalOutcome<TResult>> SubmitAsync(
-        ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellation)
+        ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellation, CancellationToken fullDisk)
     {
-        var call = new Submission<TResult>(command, replica.Clock, timeout, cancellation);
+        var call = new Submission<TResult>(command, replica.Clock, timeout, cancellation, fullDisk);
         var isFull = _bytes >= Math.Max(LeastLimitBytes, replica.Snapshots.MaxLogBytes / 2);
         _bytes += call.Bytes;
         if (isFull)
