@@ -75,7 +75,7 @@ internal sealed class HealthWatch
 
     public void AwaitReady(Machine machine) => _site.Insist($"the wait until {machine.Address} is ready", () =>
     {
-        var report = Ready(machine);
+        var report = Ready(machine).ForReadiness();
         _site.LastProblem = report.ToJson().TrimEnd();
         return report.HttpStatus == 200;
     });

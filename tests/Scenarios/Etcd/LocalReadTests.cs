@@ -13,7 +13,7 @@ public sealed class LocalReadTests
     private LabCluster _cluster = null!;
     private KvServer _follower = null!;
 
-    public static TheoryData<string> Methods => ["Range", "MemberList"];
+    public static TheoryData<string> Methods => ["Range", "MemberList", "Defragment"];
 
     [Theory]
     [MemberData(nameof(Methods))]
@@ -35,8 +35,9 @@ public sealed class LocalReadTests
 
         var call = await BeginAsync(method);
 
-        // An operator has chosen this member, so only a client's read moves.
-        var (text, seconds) = method == "Range" ? (EtcdException.Elsewhere().Message, 1) : ("etcdserver: no leader", 5);
+        // No other member can defragment this one.
+        var moves = method != "Defragment";
+        var (text, seconds) = moves ? (EtcdException.Elsewhere().Message, 1) : ("etcdserver: no leader", 5);
         Assert.Equal(text, (await call.End)?.Message);
         Assert.InRange((rig.Now - began).TotalSeconds, seconds - 0.1, seconds + 0.01);
     });
@@ -102,9 +103,12 @@ public sealed class LocalReadTests
 
     private Task<LabCall> BeginAsync(string method)
     {
-        IMessage request = method == "Range"
-            ? new RangeRequest { Key = EtcdCalls.Bytes("k") }
-            : new MemberListRequest { Linearizable = true };
+        IMessage request = method switch
+        {
+            "Range" => new RangeRequest { Key = EtcdCalls.Bytes("k") },
+            "MemberList" => new MemberListRequest { Linearizable = true },
+            _ => new DefragmentRequest(),
+        };
         var member = _cluster.EtcdOf(_follower);
         return LabCluster.OnAsync(_follower, () => Task.FromResult(new LabCall(member, request, login: null)));
     }
