@@ -43,6 +43,9 @@ internal sealed class NodeStorage : IDisposable
     /// <inheritdoc cref="WriteAheadLog.WrittenBytes"/>
     public long WrittenLogBytes => _log.WrittenBytes;
 
+    /// <inheritdoc cref="WriteAheadLog.NeededBytes"/>
+    public long NeededLogBytes => _log.NeededBytes;
+
     /// <inheritdoc cref="WriteAheadLog.OldestSegment"/>
     public long OldestSegment => _log.OldestSegment;
 

@@ -56,6 +56,12 @@ internal sealed class Persister(
     /// <inheritdoc cref="NodeStorage.WrittenLogBytes"/>
     public long WrittenLogBytes => node.WrittenLogBytes;
 
+    /// <inheritdoc cref="NodeStorage.NeededLogBytes"/>
+    public long NeededLogBytes => node.NeededLogBytes;
+
+    /// <summary>This group's part of those.</summary>
+    public long OwnLogBytes => log.EntryBytes;
+
     /// <summary>The number of the node's oldest segment if this group needs it; otherwise 0.</summary>
     public long HeldSegment => log.OldestSegment == node.OldestSegment ? log.OldestSegment : 0;
 

@@ -132,6 +132,44 @@ public sealed class GroupTests
         Assert.Equal(new HardState(new(2), new(101)), state.HardState);
     }
 
+    [Fact]
+    public void A_closed_group_moves_while_the_log_rolls_on_a_tight_disk()
+    {
+        var world = new SimWorld(1);
+        var disk = new SimStorage(world.Scheduler, world.Decisions.Stream(Concern.Disk));
+        Task? writing = null;
+        world.AddNode("n1", platform => writing = WriteAsync(platform), disk).Start();
+
+        Assert.True(world.RunUntil(() => writing is { IsCompleted: true }, TimeSpan.FromMinutes(1)));
+        Assert.Null(writing!.Exception);
+
+        async Task WriteAsync(NodePlatform platform)
+        {
+            // No whole segment fits, so none is prepared, and it is the roll that asks the groups to move.
+            var account = new DiskAccount(4096, platform with { FreeDiskBytes = () => new(6_000) });
+            await account.MeasureAsync();
+            _bench.Options = _bench.Options with { Account = account };
+            var storage = await OpenAsync(platform.Disk);
+            var closed = (await storage.OpenGroupAsync(new GroupId(1), FirstStart.Joins)).Persister;
+            var busy = (await storage.OpenGroupAsync(new GroupId(2), FirstStart.Joins)).Persister;
+            var entry = Write(closed, 1, 1_000);
+            await storage.CloseGroupAsync(new GroupId(1), [entry]);
+            for (var index = 1; index <= 40; index++)
+            {
+                Write(busy, index, 500);
+                await busy.FlushAsync();
+                await CompactAsync(busy, index);
+                await busy.MaintainAsync();
+            }
+
+            Assert.InRange(storage.OldestSegment, 2, long.MaxValue);
+            await storage.FlushAsync();
+            storage.Dispose();
+            using var again = await OpenAsync(platform.Disk);
+            Assert.Equal(entry.Index, Assert.Single(again.EntriesOf(new GroupId(1))).Index);
+        }
+    }
+
     private Task<NodeStorage> OpenAsync(IDisk? disk = null) => NodeStorage.OpenAsync(
         disk ?? new SimDisk(_bench.Scheduler, null, _bench.Volume, _bench.Latencies), _bench.Options,
         StorageBench.Identity, isNew: true);

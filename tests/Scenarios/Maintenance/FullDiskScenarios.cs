@@ -111,6 +111,27 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
+    public void A_leader_with_a_full_log_hands_over_to_a_short_disk_so_that_deletions_go_on() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var full = LeaderOf(nodes);
+        foreach (var follower in nodes.Except([full]))
+            LeaveFree(follower, StoreBytes * 3 / 4);
+        lab.Sleep(5_000);
+        LeaveFree(full, -2 * StoreBytes);
+
+        lab.Ask(nodes, async clerk =>
+        {
+            for (var deletion = 0; deletion < 2 * Keys; deletion++)
+                await clerk.DeleteAsync("missing");
+            await clerk.DeleteAsync("key0");
+        });
+
+        Assert.NotSame(full, LeaderOf(nodes));
+        Assert.Equal(Keys - 1, LeaderOf(nodes).Server!.StateMachine.KeyCount);
+    });
+
+    [Fact]
     public void A_write_waits_for_a_voter_with_space_that_restarts() => Run(lab =>
     {
         var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);

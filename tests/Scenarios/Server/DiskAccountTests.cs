@@ -43,6 +43,18 @@ public sealed class DiskAccountTests
     }
 
     [Theory]
+    [InlineData(1, true)]
+    [InlineData(9, false)]
+    public void Snapshots_leave_the_log_room_to_record_those_of_all_groups(int groups, bool fits)
+    {
+        var log = new LogFiles(8192, UnusedBytes: 0) { Groups = groups };
+
+        var balance = new DiskBalance(FreeBytes: 13_000, null, default, log, SegmentBytes);
+
+        Assert.Equal(fits, balance.Fits(DiskUse.Snapshot, 10_000));
+    }
+
+    [Theory]
     [InlineData(0, true)]
     [InlineData(500, false)]
     public void Commands_do_not_count_on_a_snapshot_that_only_their_batch_would_free(long replaced, bool fit)

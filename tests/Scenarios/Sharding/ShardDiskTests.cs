@@ -2,8 +2,10 @@ using System.Runtime.CompilerServices;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Scenarios.Maintenance;
+using RaftKv.Server;
 using RaftKv.Sharding;
 using RaftKv.Sim.Cluster;
+using RaftKv.Startup;
 using Xunit;
 
 namespace RaftKv.Scenarios.Sharding;
@@ -116,6 +118,35 @@ public sealed class ShardDiskTests
     });
 
     [Fact]
+    public void A_shard_that_waits_for_its_snapshot_does_not_keep_the_log_of_the_others() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 2) { Options = new() { MaxHistoryBytes = 4_000 } }.GrowTo(3);
+        store.Fill([1], keys: 8);
+        lab.Sleep(1_000);
+        store[3].Stop();
+        store.Fill([1], 2 * ShardKeys);
+        // A new leader does not know the follower's log, so it never tells it that those first keys are committed.
+        store.Restart(1);
+        store.Restart(2);
+        store[3].Size.FixedBytes = store[3].Disk.Volume.UsedBytes + 150_000;
+        store[3].Configure = MovingFewBytes;
+        store.Restart(3);
+        lab.Sleep(3_000);
+
+        lab.Ask(store.Running, async clerk =>
+        {
+            for (var write = 0; write < 4 * ShardKeys; write++)
+                await clerk.PutAsync(store.TagOf(2), new string('v', 1_000));
+        });
+        lab.Sleep(5_000);
+
+        Assert.True(ShardOn(3, shard: 1).Disk.CannotReceive);
+        Assert.Equal(ShardOn(1, shard: 2).Applied, ShardOn(3, shard: 2).Applied);
+
+        IReplica ShardOn(int node, int shard) => store[node].Shards!.Shards.ElementAt(shard - 1).Replica;
+    });
+
+    [Fact]
     public void A_write_gets_the_space_of_the_history_of_another_shard() => Run(lab =>
     {
         var store = new GrownStore(lab, shards: 3).GrowTo(3);
@@ -170,6 +201,14 @@ public sealed class ShardDiskTests
 
         Assert.InRange(map.Shards.Count(nodes => nodes.Contains(2)), 0, 2);
     });
+
+    /// <summary>An idle group moves as small a part of a segment as in a real node.</summary>
+    private static StoreNodeOptions MovingFewBytes(StoreNodeOptions node)
+    {
+        var replica = node.Server.Replica;
+        var raft = replica.Raft with { Sizes = replica.Raft.Sizes with { MovedBytes = 256 } };
+        return node with { Server = node.Server with { Replica = replica with { Raft = raft } } };
+    }
 
     private static Term[] TermsOn(Machine node) => [.. node.Shards!.Shards.Select(shard => shard.Replica.Raft.Term)];
 

@@ -61,6 +61,9 @@ internal sealed class WriteAheadLog
     /// <summary>The bytes that the log had at the start, and all that it has used since.</summary>
     public long WrittenBytes { get; private set; }
 
+    /// <summary>The bytes of the entries that the groups still need, rounded up.</summary>
+    public long NeededBytes => _groups.Values.Sum(group => group.EntryBytes);
+
     /// <summary>The sequence number of the oldest segment.</summary>
     public long OldestSegment => _segments.Oldest;
 
@@ -166,8 +169,7 @@ internal sealed class WriteAheadLog
     /// </summary>
     private void AskIdleGroupsToMove()
     {
-        var needed = _groups.Values.Sum(group => group.EntryBytes);
-        if ((_segments.Count - 2L) * _options.SegmentBytes <= 3 * needed)
+        if ((_segments.Count - 2L) * _options.SegmentBytes <= 3 * NeededBytes)
             return;
         foreach (var group in _groups.Values)
         {

@@ -28,6 +28,9 @@ internal readonly record struct DiskBalance(
     /// <summary>A short segment has a sector each for its header and its end, and two for records.</summary>
     private const int LeastFloorBytes = 2048;
 
+    /// <summary>Each further group has a line in that header, a vote, and a note that lets its old files go.</summary>
+    private const int RecordBytesOfGroup = 256;
+
     /// <summary>A full snapshot that is not urgent must free this part of what it writes.</summary>
     private const int WorthwhilePart = 16;
 
@@ -161,6 +164,8 @@ internal readonly record struct DiskBalance(
     {
         // A batch may be waiting for its segment.
         var floorBytes = FloorBytes + (SharesDisk ? Math.Max(0, -Log.UnusedBytes) : 0);
+        if (SharesDisk && IsLogShared)
+            floorBytes += RecordBytesOfGroup * (Log.Groups - 1);
         return floorBytes + use switch
         {
             DiskUse.Spill => Files.ClaimedBytes + (SharesDisk ? ReserveBytes : FloorBytes),

@@ -15,6 +15,9 @@ internal sealed class ReplicaDisk<TResult>(
     /// <summary>All groups together write at most this part of a unit again, to free the oldest segment.</summary>
     private const int MovedPartOfUnit = 4;
 
+    /// <summary>A group that cannot take a snapshot moves if all groups need at most this part of the log.</summary>
+    private const int NeededPartOfLog = 3;
+
     /// <summary>The segment that the last move has left, and the last entry that it has written again.</summary>
     private (long Segment, LogIndex Through) _lastMove;
 
@@ -81,7 +84,7 @@ internal sealed class ReplicaDisk<TResult>(
         !Account.IsAmple && persister.HeldSegment > _lastMove.Segment && Account.Balance.CallsForShorterLog;
 
     private bool WantsMove => HoldsOldLog && !snapshots.IsSaving && replica.State.IsConsistent && !raft.IsWithdrawn
-        && MovableEntries is not null;
+        && (MovableEntries is not null || MustMoveUnapplied);
 
     /// <summary>The entries after the snapshot, if they are few. None moves twice, so the moves end.</summary>
     private ReadOnlyMemory<LogEntry>? MovableEntries
@@ -98,6 +101,15 @@ internal sealed class ReplicaDisk<TResult>(
             return null;
         }
     }
+
+    /// <summary>
+    /// Whether only a move can free the segment, however many the entries are. A follower applies nothing between its
+    /// start and the leader's snapshot, and meanwhile the other groups fill the disk. Most of the log must be obsolete,
+    /// so the moves free more than they write, and end.
+    /// </summary>
+    private bool MustMoveUnapplied => replica.Applied <= raft.Snapshot.Index && Account.Balance is var balance
+        && NeededPartOfLog * persister.NeededLogBytes <= balance.Log.ClosedBytes
+        && balance.FitsCommands(persister.OwnLogBytes);
 
     /// <summary>Whether a follower must drop these entries. Those without a command always fit.</summary>
     public bool Refuses(ReadOnlySpan<LogEntry> entries)
@@ -120,7 +132,7 @@ internal sealed class ReplicaDisk<TResult>(
         if (raft.NeedsSnapshotForRefill(replica.Applied))
             CutForFollower();
         if (WantsMove)
-            Move(MovableEntries!.Value);
+            Move(MovableEntries ?? CopyEntriesAfterSnapshot());
         if (!WantsSnapshot)
             return;
         _lastEarlyCut = replica.Applied;
@@ -189,6 +201,14 @@ internal sealed class ReplicaDisk<TResult>(
     {
         _lastMove = (persister.HeldSegment, raft.Log.LastIndex);
         storage.Move(entries);
+    }
+
+    private LogEntry[] CopyEntriesAfterSnapshot()
+    {
+        var entries = new LogEntry[raft.Log.LastIndex - raft.Snapshot.Index];
+        for (var position = 0; position < entries.Length; position++)
+            entries[position] = raft.Log[raft.Snapshot.Index.Next + position];
+        return entries;
     }
 
     private void CutForFollower()
