@@ -66,7 +66,9 @@ internal sealed class NodeSpace : IRpcService, IDisposable
     public VoterDisks Voters { get; }
 
     /// <summary>The history that the leaders of this node's stores could give up.</summary>
-    public long CompactableBytes => Replicas.Sum(replica => replica.Owner.CompactableBytes);
+    /// <remarks>A follower that takes no entries would never apply the cut, so a write would wait for ever.</remarks>
+    public long CompactableBytes => Replicas.Where(replica => replica.Disk is { IsPaused: false, CannotReceive: false })
+        .Sum(replica => replica.Owner.CompactableBytes);
 
     /// <summary>
     /// Whether this node's fault is no reason to take it out of a load balancer. Its log still takes deletions, and the
