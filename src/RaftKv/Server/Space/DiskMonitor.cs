@@ -14,8 +14,11 @@ namespace RaftKv.Server;
 internal sealed partial class DiskMonitor(
     NodeId self, IEnumerable<IReplica> replicas, DiskAccount account, ILogger log, bool hasShards)
 {
-    /// <summary>A shortage lasts if the free space has been steady for so many rounds.</summary>
-    public const int SteadyRounds = 5;
+    /// <summary>
+    /// A shortage lasts if the free space has been steady for so many rounds. With etcd's default timeouts, the refusal
+    /// must come within the five seconds of a request.
+    /// </summary>
+    public const int SteadyRounds = 4;
 
     /// <summary>It also lasts after so many rounds, however busy another program is.</summary>
     private const int MostRecentRounds = 30;
@@ -153,6 +156,9 @@ internal sealed partial class DiskMonitor(
         if (wait is not var (what, bytes))
             return null;
         var disk = IsLogFull ? Log ?? Data : Data;
+        // One shard's snapshot must leave room for those of the others.
+        if (hasShards && disk is not null)
+            bytes = Math.Max(bytes, disk.NeededBytes);
         var free = disk is null ? "" : $", and has {DiskSpace.Text(disk.FreeBytes)} free";
         return $"its disk has no room for {what}: it needs about {DiskSpace.Text(bytes)}{free}. "
             + "Enlarge the disk, or free some space on it. The node then goes on by itself";
