@@ -111,6 +111,29 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
+    public void A_leader_that_has_lost_its_links_to_a_majority_with_space_refuses_no_write() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 5);
+        var leader = LeaderOf(nodes);
+        Machine[] followers = [.. nodes.Except([leader])];
+        LeaveFree(followers[0], 0);
+        lab.PutAll(nodes, _value);
+        lab.Sleep(2_000);
+        Assert.True(followers[0].Server!.Node.Space.Own.IsLogFull);
+
+        foreach (var lost in followers[1..3])
+        {
+            lab.World.Network.Link(leader.Host.Index, lost.Host.Index).IsUp = false;
+            lab.World.Network.Link(lost.Host.Index, leader.Host.Index).IsUp = false;
+        }
+
+        lab.Sleep(3_000);
+        Put(lab, nodes);
+
+        Assert.NotSame(leader, LeaderOf(nodes));
+    });
+
+    [Fact]
     public void A_leader_with_a_full_log_hands_over_to_a_short_disk_so_that_deletions_go_on() => Run(lab =>
     {
         var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);

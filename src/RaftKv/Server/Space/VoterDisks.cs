@@ -160,6 +160,9 @@ internal sealed class VoterDisks(
     {
         if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter) && IsLevel(leader, voter)))
             return null;
+        // Followers leave a leader only if it has entries that it cannot commit. A refusal would keep it in office.
+        if (MayBeCutOffFromSpace(leader))
+            return null;
         var disks = leader.Configuration.Members.ToDictionary(member => member.Id, each => DiskOf(leader, each.Id));
         // Each entry needs the leader's own log, whichever majority stores it.
         var log = Math.Max(OfMajority(disk => (long)disk.Log), (long)(ShortReportOf(leader, leader.Id)?.Log ?? 0));
@@ -169,6 +172,14 @@ internal sealed class VoterDisks(
 
         long OfMajority(Func<DiskReport, long> lackOf) => -leader.Configuration.Reached(voter => -lackOf(disks[voter]));
     }
+
+    /// <summary>
+    /// Whether a leader with space can commit nothing, while the other voters with space would be a majority. Perhaps
+    /// only this leader cannot reach them.
+    /// </summary>
+    private bool MayBeCutOffFromSpace(Raft leader) => HasSpace(leader, leader.Id)
+        && IsMajority(leader, voter => voter != leader.Id && HasSpace(leader, voter))
+        && !IsMajority(leader, voter => IsPresent(leader, voter) && ReportOf(voter)?.Log != LogShortage.Full);
 
     /// <summary>
     /// The shortage of a voter, for a verdict. One that is absent may soon come back with space. After that, it is as
