@@ -1,6 +1,6 @@
 namespace RaftKv.Server;
 
-/// <summary>What a replica does with a cut of its state. Each state begins and ends in <see cref="Idle"/>.</summary>
+/// <summary>The use of a replica's current cut. The replica is <see cref="Idle"/> between any two cuts.</summary>
 internal enum SaveState
 {
     /// <summary>There is no cut.</summary>
