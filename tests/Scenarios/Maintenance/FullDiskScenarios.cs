@@ -65,7 +65,7 @@ public sealed class FullDiskScenarios
 
         Assert.Contains("the disk of node", refusal.Message);
         lab.Sleep(1_000);
-        Assert.All(nodes, node => Assert.Contains("NOSPACE", FailuresOfHealth(node)));
+        Assert.All(nodes, node => Assert.Contains("enlarge the disks", ProblemOfHealth(node, "NOSPACE")));
         Array.ForEach(nodes, node => LeaveFree(node, 100 * StoreBytes));
         lab.Sleep(3_000);
         Assert.All(nodes, node => Assert.Empty(FailuresOfHealth(node)));
@@ -364,7 +364,13 @@ public sealed class FullDiskScenarios
     private static string[] FailuresOf(Machine node, string query) =>
         FailuresOf(node, probe => probe.ReadyPageAsync(query));
 
-    private static string[] FailuresOf(Machine node, Func<HealthProbe, Task<HealthReport>> ask)
+    private static string? ProblemOfHealth(Machine node, string check) =>
+        ReportOf(node, probe => probe.HealthPageAsync("")).Results.Single(result => result.Check == check).Problem;
+
+    private static string[] FailuresOf(Machine node, Func<HealthProbe, Task<HealthReport>> ask) =>
+        [.. ReportOf(node, ask).Results.Where(result => result.Problem is not null).Select(result => result.Check)];
+
+    private static HealthReport ReportOf(Machine node, Func<HealthProbe, Task<HealthReport>> ask)
     {
         HealthReport? report = null;
         node.Post(async server =>
@@ -372,7 +378,7 @@ public sealed class FullDiskScenarios
             var probe = new HealthProbe(server.Node.Loop, server.Node.Time) { Health = server.Node.Health };
             report = await ask(probe);
         });
-        return [.. report!.Results.Where(result => result.Problem is not null).Select(result => result.Check)];
+        return report!;
     }
 
     private static void SetReplica(Machine node, Func<ReplicaOptions, ReplicaOptions> change) => node.Configure =

@@ -67,4 +67,25 @@ public sealed class FullDiskTests
         await rig.UntilAsync(() => node.Health.Faults.Count == 0, TimeSpan.FromSeconds(30));
         Assert.NotEqual(SnapshotId.None, server.Snapshots.Newest);
     });
+
+    [Fact]
+    public void The_operator_of_a_state_machine_is_not_told_to_delete_keys() => Rig.Run(async rig =>
+    {
+        var options = LabCluster.OptionsOf(_self with { Address = $"{rig.Host.Name}:1" }) with
+        {
+            Storage = new() { SegmentBytes = 4096 },
+        };
+        rig.Host.DiskFaults.SizeBytes = 1024 * 1024;
+        using var node = new RaftNode(options.Node, rig.Platform);
+        await node.StartGroupAsync(GroupId.First, options.Replica, new LockTable());
+        await rig.SleepAsync(TimeSpan.FromSeconds(1));
+
+        while (node.Space.Own.LackOfRoom is null)
+        {
+            rig.Host.DiskFaults.SizeBytes -= 4096;
+            await rig.SleepAsync(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.EndsWith("Enlarge the disk, or make the state smaller", node.Space.Own.LackOfRoom);
+    });
 }

@@ -28,6 +28,8 @@ internal sealed class StoreOwner(
 
     public long CompactableBytes => machine.HistoryCounts ? 0 : machine.CompactableBytes;
 
+    public bool HasKeys => !machine.State.Class.IsUsed;
+
     public bool IsScratchFull => options.ValueMemory is { IsOverflowing: true };
 
     public bool KeepsLog => hosted is { KeepsLog: true };

@@ -31,8 +31,6 @@ internal sealed class FullStoreMonitor : IDisposable
         space.Checked += OnDisksChecked;
     }
 
-    private bool IsFull => _fullAtBytes is not null || _areDisksFull;
-
     private long DataBytes =>
         _machine.UsedBytes - _machine.State.Sessions.MemoryBytes + _machine.State.Class.MemoryBytes;
 
@@ -58,10 +56,11 @@ internal sealed class FullStoreMonitor : IDisposable
 
     private void Set(long? fullAtBytes, bool areDisksFull)
     {
-        var wasFull = IsFull;
+        if (fullAtBytes.HasValue != _fullAtBytes.HasValue)
+            _health.FullStores += fullAtBytes.HasValue ? 1 : -1;
+        if (areDisksFull != _areDisksFull)
+            _health.StoresOnFullDisks += areDisksFull ? 1 : -1;
         _fullAtBytes = fullAtBytes;
         _areDisksFull = areDisksFull;
-        if (IsFull != wasFull)
-            _health.FullStores += IsFull ? 1 : -1;
     }
 }

@@ -44,6 +44,9 @@ internal interface IReplicaOwner
     /// <summary>The part of that snapshot that the leader may give up when disk space is short.</summary>
     long CompactableBytes => 0;
 
+    /// <summary>Whether an operator can free disk space by deleting keys.</summary>
+    bool HasKeys => false;
+
     /// <summary>Whether the state must not grow, because its values find no room on the disk.</summary>
     bool IsScratchFull => false;
 

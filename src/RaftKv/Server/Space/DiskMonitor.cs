@@ -23,8 +23,7 @@ internal sealed partial class DiskMonitor(
     /// <summary>It also lasts after so many rounds, however busy another program is.</summary>
     private const int MostRecentRounds = 30;
 
-    private const string NoRoomToGrow =
-        "its disk has no room for more data beside the next snapshot. Enlarge the disk, or delete keys";
+    private const string NoRoomToGrow = "its disk has no room for more data beside the next snapshot. Enlarge the disk";
 
     private const string NoRoomForLog = "the disk of its log has no room for more entries. Enlarge that disk";
 
@@ -69,9 +68,12 @@ internal sealed partial class DiskMonitor(
     public bool NeedsRounds => (Data ?? Log) is not null || _logged is not null || account.IsLogWaiting
         || Replicas.Any(replica => replica.Disk.NeedsRounds) || IsReclaiming;
 
-    private string LastingProblem => account.Balance.LogSurplusBytes <= 0 ? NoRoomForLog
-        : hasShards ? NoRoomToGrow
-        : $"{NoRoomToGrow} and compact";
+    private string LastingProblem =>
+        account.Balance.LogSurplusBytes <= 0 ? NoRoomForLog : $"{NoRoomToGrow}, or {WayToShrink}";
+
+    private string WayToShrink => hasShards ? "delete keys"
+        : Replicas.Any(replica => replica.Owner.HasKeys) ? "delete keys and compact"
+        : "make the state smaller";
 
     private IEnumerable<IReplica> Replicas => replicas.Where(replica => !replica.IsStopped);
 

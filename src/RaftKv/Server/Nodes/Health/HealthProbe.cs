@@ -55,7 +55,7 @@ internal sealed class HealthProbe(NodeLoop loop, TimeProvider clock)
 
     private IReadOnlyList<KvAlarm> Alarms => Health?.Alarms() ?? [];
 
-    private HealthResult[] FullStore => Health?.FullStores > 0 ? [new("NOSPACE", $"{Health.OutOfSpace}")] : [];
+    private HealthResult[] FullStore => Health?.WhyStoreIsFull is { } cause ? [new("NOSPACE", cause)] : [];
 
     public static string[] Parameters(string query) => query.TrimStart('?').Split('&');
 

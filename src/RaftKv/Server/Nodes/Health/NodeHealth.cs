@@ -19,6 +19,9 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>The name of the check that fails while others refuse the node's certificate.</summary>
     public const string Certificates = "certificate";
 
+    private const string DisksAreFull =
+        "the store is full: no majority of its voters has disk space for more data; enlarge the disks, or delete keys";
+
     private readonly RaftNode _node;
     private readonly DiskProbe _probe;
     private readonly HealthCheck _disk;
@@ -56,11 +59,16 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Returns the alarms that are raised. Any thread may call it.</summary>
     public Func<IReadOnlyList<KvAlarm>> Alarms { get; set; } = static () => [];
 
-    /// <summary>The number of stores that refuse writes without an alarm. Any thread may read it.</summary>
+    /// <summary>The number of stores that refuse writes for their quota or memory, without an alarm.</summary>
     public int FullStores { get; set; }
 
-    /// <summary>Says that such a store is full. Any thread may read it.</summary>
-    public KvRefusal OutOfSpace => _node.Options.NodesReturn ? KvRefusal.OutOfSpace.ForShard() : KvRefusal.OutOfSpace;
+    /// <summary>The number of stores that refuse writes for their disks.</summary>
+    public int StoresOnFullDisks { get; set; }
+
+    /// <summary>Says why such a store is full; <see langword="null"/> if none is. Any thread may read it.</summary>
+    public string? WhyStoreIsFull => StoresOnFullDisks > 0 ? DisksAreFull
+        : FullStores == 0 ? null
+        : $"{(_node.Options.NodesReturn ? KvRefusal.OutOfSpace.ForShard() : KvRefusal.OutOfSpace)}";
 
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
