@@ -89,6 +89,23 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
         return Queue(effect, isFlush);
     }
 
+    /// <summary>Asks a question that takes no time, but waits for the earlier operations.</summary>
+    internal async ValueTask<long> MeasureAsync(Func<long> measure)
+    {
+        if (IsFree)
+            return measure();
+        var answer = 0L;
+        var completion = NewCompletion();
+        var outcome = completion.Outcome;
+        Do(() =>
+        {
+            answer = measure();
+            completion.Complete(failure: null);
+        });
+        await outcome;
+        return answer;
+    }
+
     private SimFile Open(string name)
     {
         if (volume.Files.TryGetValue(name, out var file))
@@ -121,12 +138,14 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
 
     private ValueTask Queue(Action effect, bool isFlush)
     {
-        if (!_completions.TryPop(out var completion))
-            completion = new DiskCompletion(_completions);
+        var completion = NewCompletion();
         var outcome = completion.Outcome;
         Enqueue(new Operation(effect, completion, isFlush));
         return outcome;
     }
+
+    private DiskCompletion NewCompletion() =>
+        _completions.TryPop(out var completion) ? completion : new DiskCompletion(_completions);
 
     private ValueTask WaitForNames(string what, bool isChange, Action effect, string? file = null)
     {

@@ -18,6 +18,9 @@ internal sealed class SimStorage(Scheduler scheduler, IDecisions decisions) : IS
 
     public IDisk Attach(SimLoop loop) => _inUse = new SimDisk(scheduler, loop, Volume, decisions);
 
+    /// <inheritdoc cref="SimDisk.MeasureAsync"/>
+    public ValueTask<long> MeasureAsync(Func<long> measure) => _inUse!.MeasureAsync(measure);
+
     /// <summary>Creates a file that a crash deletes.</summary>
     public IScratchFile CreateScratchFile() => new SimScratchFile(Volume, decisions);
 

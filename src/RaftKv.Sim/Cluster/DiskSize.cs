@@ -31,15 +31,10 @@ internal sealed class DiskSize(Machine machine)
 
     private SimVolume Volume => machine.Disk.Volume;
 
-    /// <summary>The free space that the node sees.</summary>
-    public long MeasureFreeBytes()
-    {
-        NoteLimit();
-        var capacity = Volume.Faults.CapacityBytes;
-        var freeBytes = capacity == long.MaxValue ? capacity : Math.Max(0, capacity - Volume.UsedBytes);
-        Measured?.Invoke();
-        return freeBytes;
-    }
+    /// <summary>The free space that the node sees. As on a real disk, its earlier writes have taken theirs.</summary>
+    public ValueTask<long> MeasureFreeBytesAsync() => Volume.Faults.CapacityBytes == long.MaxValue
+        ? new(MeasureFreeBytes())
+        : machine.Disk.MeasureAsync(MeasureFreeBytes);
 
     /// <summary>Changes the free space, as another program on the same disk would.</summary>
     public void LeaveFree(long bytes) => _bytes = Volume.UsedBytes + bytes;
@@ -59,6 +54,15 @@ internal sealed class DiskSize(Machine machine)
         SpareBytes > 0 && OptionalSnapshot.Is(name, machine)
             ? new LimitedFile(this, Subdirectory.PrefixOf(machine.Directory) + name, file)
             : file;
+
+    private long MeasureFreeBytes()
+    {
+        NoteLimit();
+        var capacity = Volume.Faults.CapacityBytes;
+        var freeBytes = capacity == long.MaxValue ? capacity : Math.Max(0, capacity - Volume.UsedBytes);
+        Measured?.Invoke();
+        return freeBytes;
+    }
 
     private long GrownBytes()
     {

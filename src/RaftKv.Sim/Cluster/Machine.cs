@@ -287,7 +287,7 @@ internal sealed class Machine
         _service(platform with
         {
             Disk = new DeletableDirectory(Open(Directory), Files, Size),
-            FreeDiskBytes = () => new(Size.MeasureFreeBytes()),
+            FreeDiskBytes = Size.MeasureFreeBytesAsync,
         });
     }
 

@@ -1,4 +1,5 @@
 using RaftKv.Rigs;
+using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;
 
@@ -133,6 +134,30 @@ public sealed class DiskAccountTests
 
         Assert.Equal(1, requests);
     });
+
+    [Fact]
+    public void A_measurement_does_not_forget_the_part_of_a_blank_segment_that_is_not_written_yet() =>
+        Rig.Run(async rig =>
+        {
+            const int DiskBytes = 100_000;
+            const int BlankBytes = 16_384;
+            var disk = (SimStorage)rig.Host.Storage;
+            var account = new DiskAccount(BlankBytes, rig.Platform with
+            {
+                FreeDiskBytes = () => disk.MeasureAsync(() => DiskBytes - disk.Volume.UsedBytes),
+            });
+            await account.MeasureAsync();
+            var options = new StorageOptions { Sizes = new() { UnflushedBytes = BlankBytes / 4 } };
+
+            var creating = new BlankSegments(rig.Platform.Disk, options, account).TryCreateAsync(BlankBytes);
+
+            do
+            {
+                await account.MeasureAsync();
+                Assert.Equal(DiskBytes - BlankBytes, account.Balance.FreeBytes);
+            }
+            while (!creating.IsCompleted);
+        });
 
     private static void Run(Func<TightDisk, Task> test) => Rig.Run(async rig =>
     {

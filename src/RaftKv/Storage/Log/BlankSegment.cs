@@ -22,8 +22,13 @@ internal sealed class BlankSegment
     public long Length => _file.Length;
 
     /// <summary>Creates a blank segment under a temporary name. Its zeros are durable.</summary>
+    /// <param name="disk">The directory.</param>
+    /// <param name="temporaryName">The name.</param>
+    /// <param name="length">The length in bytes.</param>
+    /// <param name="unflushedBytes">The most bytes between two flushes.</param>
+    /// <param name="grown">Gets the length of the file after each write.</param>
     public static async Task<BlankSegment> CreateAsync(
-        IDisk disk, string temporaryName, long length, int unflushedBytes)
+        IDisk disk, string temporaryName, long length, int unflushedBytes, Action<long>? grown = null)
     {
         var file = await disk.OpenAsync(temporaryName);
         try
@@ -31,6 +36,7 @@ internal sealed class BlankSegment
             while (file.Length < length)
             {
                 file.SetLength(Math.Min(length, file.Length + unflushedBytes));
+                grown?.Invoke(file.Length);
                 await file.FlushAsync();
             }
         }

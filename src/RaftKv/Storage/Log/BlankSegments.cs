@@ -45,12 +45,34 @@ internal sealed class BlankSegments(IDisk disk, StorageOptions options, DiskAcco
         var name = $"{BlankSegment.Prefix}.{++_count}{TemporaryFiles.Suffix}";
         try
         {
-            return await BlankSegment.CreateAsync(disk, name, length, options.Sizes.UnflushedBytes);
+            return await FillAsync(name, length, takenBytes: hasRoom ? length : 0);
         }
         catch (IOException failure) when (account.HasRounds && DiskFullException.IsCauseOf(failure))
         {
             await account.FreeAsync(disk.DeleteAsync(name));
             return null;
+        }
+    }
+
+    /// <summary>Filling takes several writes, and the account must keep the space for those that are to come.</summary>
+    private async Task<BlankSegment> FillAsync(string name, long length, long takenBytes)
+    {
+        var unwrittenBytes = 0L;
+        NoteWritten(0);
+        try
+        {
+            return await BlankSegment.CreateAsync(disk, name, length, options.Sizes.UnflushedBytes, NoteWritten);
+        }
+        finally
+        {
+            NoteWritten(length);
+        }
+
+        void NoteWritten(long bytes)
+        {
+            account.UnwrittenLogBytes -= unwrittenBytes;
+            unwrittenBytes = Math.Max(0, takenBytes - bytes);
+            account.UnwrittenLogBytes += unwrittenBytes;
         }
     }
 

@@ -57,6 +57,9 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     /// <summary>Whether no rule can apply before the next measurement, so that nobody needs the balance.</summary>
     public bool IsAmple => _freeBytes > _ampleBytes && !(_freeLogBytes < AmpleSegments * segmentBytes);
 
+    /// <summary>The space that blank segments have taken, but not written yet. The disk still calls it free.</summary>
+    public long UnwrittenLogBytes { get; set; }
+
     /// <summary>Describes the files of the log.</summary>
     public Func<LogFiles> Log { get; set; } = static () => default;
 
@@ -158,7 +161,7 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
         if (platform is null)
             return;
         // The disk works in order, so the answers include the earlier writes, and none of the later ones.
-        var takenBefore = _taken;
+        var takenBefore = (All: _taken.All - UnwrittenLogBytes, Log: _taken.Log - UnwrittenLogBytes);
         var measuringLog = platform.FreeLogDiskBytes?.Invoke().AsTask();
         var freeBytes = Math.Clamp(await platform.FreeDiskBytes(), 0, DiskBalance.Unknown);
         var freeLogBytes = measuringLog is null ? freeBytes : Math.Clamp(await measuringLog, 0, DiskBalance.Unknown);
