@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
@@ -20,16 +21,25 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
 
     private bool _hasUnplannedLeader;
 
+    /// <summary>The position up to which the newest leader had compacted its log before its election.</summary>
+    private LogIndex _baseOfSuccessor;
+
     public void Run()
     {
         store.RestartWithSmallLog();
         store.StartWriter(store.Members);
         store.Write(LargeStore.Values);
-        store.Group.Checks.Elected += _ => _hasUnplannedLeader |= store.Leader?.Replica.Raft.IsTransfer != true;
+        store.Group.Checks.Elected += _ => OnElected(store.Leader?.Replica.Raft);
         var leaderIsFirst = world.Choose.Choose("leader first", 2) == 1;
         RestartOne(isLeader: leaderIsFirst);
         RestartOne(isLeader: !leaderIsFirst);
         store.RequireNoSpill();
+    }
+
+    private void OnElected(Raft? leader)
+    {
+        _hasUnplannedLeader |= leader?.IsTransfer != true;
+        _baseOfSuccessor = leader?.Log.BaseIndex ?? LogIndex.Zero;
     }
 
     private void RestartOne(bool isLeader)
@@ -41,6 +51,7 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
         if (!Overtaking.IsPossible(store.ServerOn(machine)!.Replica.Raft))
             return;
         _hasUnplannedLeader = false;
+        _baseOfSuccessor = LogIndex.Zero;
         Stop(machine);
         store.Write(MissedWrites / 2);
         if (world.Choose.Choose("slow start", 4) == 1)
@@ -67,6 +78,8 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
         world.Await($"the start of {machine.Address}", () => store.ServerOn(machine) is not null);
         var replica = store.ServerOn(machine)!.Replica;
         var isBehindLog = replica.Raft.LastIndex < store.Leader?.Replica.Raft.Log.BaseIndex;
+        // A leader that stops loses what its disk has not flushed. No follower keeps entries for its leader.
+        var hasLostCompacted = replica.Raft.LastIndex < _baseOfSuccessor;
         var hasRestored = false;
         replica.SnapshotInstalled += () => hasRestored = true;
         for (var goal = store.Group.Checks.LastCommitted; replica.Applied < goal; world.Sleep(store.Pause))
@@ -77,7 +90,7 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
         }
 
         // A spill gives way on a small disk.
-        var mayRestore = _hasUnplannedLeader || store.Members.Any(member => member.Size.IsLimited);
+        var mayRestore = _hasUnplannedLeader || hasLostCompacted || store.Members.Any(member => member.Size.IsLimited);
         if (hasRestored && !mayRestore)
             world.Fail(Property, $"{replica.Raft.Id} has needed a snapshot after it had missed {MissedWrites} writes");
         if (isBehindLog && !hasRestored)

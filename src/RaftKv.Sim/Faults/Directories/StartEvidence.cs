@@ -73,12 +73,17 @@ internal sealed class StartEvidence : INetwork
 
     private void NoteAnswer(string address, in Frame frame)
     {
+        var refused = $"{address} has refused it";
         if (frame.Kind == FrameKind.HelloReply && Hello.TryReadReply(frame.Body, out _, out var refusal, out _)
             && refusal is not null)
-            _signs.Add((_world.Now, $"{address} has refused it"));
-        if (frame.Kind == FrameKind.Response && ReplyCodec.TryRead(frame.Body, out var reply, out _)
-            && reply.Server is { Configuration.Founding: not 0, Term.Value: > 0 })
+            _signs.Add((_world.Now, refused));
+        if (frame.Kind != FrameKind.Response || !ReplyCodec.TryRead(frame.Body, out var reply, out _))
+            return;
+        if (reply.Server is { Configuration.Founding: not 0, Term.Value: > 0 })
             ToldAt ??= _world.Now;
+        // The member has been replaced or corrected since its refusal, and says itself that it knows no cluster.
+        if (reply.Server is { Term.Value: 0, IsStarting: false })
+            _signs.RemoveAll(sign => sign.Sign == refused);
     }
 
     private delegate void Receive(in Frame frame);
