@@ -38,6 +38,26 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
+    public void A_leader_with_a_full_disk_passes_over_a_voter_behind_long_links() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 5, diskBytes: 100 * StoreBytes);
+        var full = LeaderOf(nodes);
+        var distant = nodes.First(node => node != full);
+        LeaveFree(distant, 200 * StoreBytes);
+        foreach (var other in nodes.Except([distant]))
+        {
+            lab.World.Network.Link(other.Host.Index, distant.Host.Index).ExtraLatency = TimeSpan.FromSeconds(0.1);
+            lab.World.Network.Link(distant.Host.Index, other.Host.Index).ExtraLatency = TimeSpan.FromSeconds(0.1);
+        }
+
+        lab.Sleep(2_000);
+        LeaveFree(full, 0);
+        lab.Sleep(3_000);
+
+        Assert.DoesNotContain(LeaderOf(nodes), new[] { full, distant });
+    });
+
+    [Fact]
     public void A_passing_shortage_on_all_disks_only_delays_a_write() => Run(lab =>
     {
         var nodes = Fill(lab, members: 3);

@@ -75,16 +75,10 @@ public sealed class FullDiskTests
         {
             Storage = new() { SegmentBytes = 4096 },
         };
-        rig.Host.DiskFaults.SizeBytes = 1024 * 1024;
-        using var node = new RaftNode(options.Node, rig.Platform);
-        await node.StartGroupAsync(GroupId.First, options.Replica, new LockTable());
-        await rig.SleepAsync(TimeSpan.FromSeconds(1));
+        using var node = new RaftNode(options.Node, rig.Platform with { FreeDiskBytes = () => new(1000) });
 
-        while (node.Space.Own.LackOfRoom is null)
-        {
-            rig.Host.DiskFaults.SizeBytes -= 4096;
-            await rig.SleepAsync(TimeSpan.FromSeconds(1));
-        }
+        await node.StartGroupAsync(GroupId.First, options.Replica, new LockTable());
+        await rig.SleepAsync(TimeSpan.FromSeconds(10));
 
         Assert.EndsWith("Enlarge the disk, or make the state smaller", node.Space.Own.LackOfRoom);
     });

@@ -19,6 +19,9 @@ public sealed partial class Raft
     /// <summary>Whether entries queue on this leader's links to a majority. The driver measures that.</summary>
     internal bool HasFullLinks { get; set; }
 
+    /// <summary>Whether a follower has answered the last round that a majority has.</summary>
+    internal bool AnswersInTime(Progress follower) => follower.Round >= _rounds.Confirmed;
+
     private void OnTransfer(long number, NodeId target)
     {
         if (target == NodeId.None)
@@ -89,9 +92,8 @@ public sealed partial class Raft
 
         bool IsBetter(Progress one, Progress other)
         {
-            var (answers, othersAnswer) = (one.Round >= _rounds.Confirmed, other.Round >= _rounds.Confirmed);
-            if (answers != othersAnswer)
-                return answers;
+            if (AnswersInTime(one) != AnswersInTime(other))
+                return AnswersInTime(one);
             return IsReady(one) == IsReady(other) ? one.Match > other.Match : IsReady(one);
         }
 

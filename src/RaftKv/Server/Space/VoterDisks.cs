@@ -259,7 +259,10 @@ internal sealed class VoterDisks(
     }
 
     /// <summary>Finds the current voter with the most space, if the others can go on without this node.</summary>
-    /// <remarks>One that reports nothing comes last. It may run an older release, which ends on a full disk.</remarks>
+    /// <remarks>
+    /// One that answers late may be too far from the others to keep the leadership. One that reports nothing comes
+    /// last. It may run an older release, which ends on a full disk.
+    /// </remarks>
     private NodeId? FindSuccessor(Raft leader)
     {
         var leastBytes = account.Balance.UnitBytes;
@@ -267,7 +270,7 @@ internal sealed class VoterDisks(
             .Where(voter => voter != leader.Id && IsPresent(leader, voter) && DoesBetter(voter))
             .ToList();
         return others.Count > 0 && IsMajority(leader, others.Contains)
-            ? others.MaxBy(voter => (IsCurrent(voter), ReportOf(voter)?.SurplusBytes ?? 0))
+            ? others.MaxBy(voter => (IsCurrent(voter), AnswersInTime(voter), ReportOf(voter)?.SurplusBytes ?? 0))
             : null;
 
         // A leader with a full log takes no deletion either, so any log with room is better.
@@ -276,6 +279,9 @@ internal sealed class VoterDisks(
 
         bool IsCurrent(NodeId voter) =>
             leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Current);
+
+        bool AnswersInTime(NodeId voter) =>
+            leader.Followers.Any(each => each.Id == voter && leader.AnswersInTime(each));
     }
 }
 

@@ -92,7 +92,7 @@ internal sealed class SuspectTransfers(
             if (voters.Length == 0)
                 break;
             var committed = raft.CommitIndex;
-            foreach (var voter in voters)
+            foreach (var voter in voters.OrderByDescending(raft.AnswersInTime))
             {
                 var status = await others.AskStatusAsync(voter.Id, raft.Options.MemberCallTimeout);
                 if (status is { IsSuspect: true })
