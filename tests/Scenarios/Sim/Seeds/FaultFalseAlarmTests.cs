@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
 using RaftKv.Rigs;
+using RaftKv.Server;
 using RaftKv.Sim;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Clients.Etcd;
@@ -11,6 +12,7 @@ using RaftKv.Sim.Procedures;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Startup;
 using RaftKv.Wire;
 using Xunit;
 
@@ -66,6 +68,37 @@ public sealed class FaultFalseAlarmTests
     [Fact]
     public void A_start_that_replaces_a_damaged_snapshot_may_miss_an_error_in_it() =>
         Assert.Contains(Enumerable.Range(1, 60), SurvivesReadErrorAfter);
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_refusal_is_no_sign_of_a_cluster_once_that_member_says_that_it_is_new(bool isCorrected) =>
+        Rig.Run(async rig =>
+        {
+            var other = LabCluster.OptionsOf(new(new NodeId(1), "host:1", MemberRole.Voter));
+            var own = LabCluster.OptionsOf(new(new NodeId(2), "host:2", MemberRole.Voter));
+            var evidence = new StartEvidence(rig.World, rig.Platform.Network, _timeout) { Named = [other.Address] };
+            var undecided = evidence.Listen(own.Address, _ => { });
+
+            await AskAsync(other with { ClusterId = "default" });
+            if (isCorrected)
+                await AskAsync(other);
+            undecided.Dispose();
+
+            Assert.Equal(isCorrected ? null : "host:1 has refused it", evidence.SignWithin(_timeout * 10));
+
+            async Task AskAsync(KvServerOptions server)
+            {
+                using var blank = new BlankServer(server.Node, rig.Platform);
+                await using var calls = new MemberCalls(rig.Platform with { Network = evidence }, own);
+                await calls.AskAsync([other.Address]);
+                await rig.SleepAsync(Rig.Moment);
+            }
+        });
+
+    [Fact]
+    public void A_stopped_leader_may_need_a_snapshot_for_entries_that_its_slow_disk_has_lost() =>
+        Assert.Contains(Enumerable.Range(1, 30), RestartsSlowLeaderWithSnapshot);
 
     [Theory]
     [InlineData(200, true)]
@@ -262,6 +295,30 @@ public sealed class FaultFalseAlarmTests
                 node.Host.Start();
             });
         }
+    }
+
+    /// <summary>Runs the rolling restart with leaders that flush far more slowly than their followers.</summary>
+    private static bool RestartsSlowLeaderWithSnapshot(int seed)
+    {
+        var hasRestored = false;
+        var scenario = new ClusterScenario(watch: (world, cluster) =>
+        {
+            world.Scheduler.CallbackEnded += _ =>
+            {
+                foreach (var machine in cluster.Machines)
+                {
+                    var leads = machine.Server?.Replica.Raft.Role == Role.Leader;
+                    machine.Host.DiskFaults.LeastFlushTime = leads ? _timeout / 4 : TimeSpan.Zero;
+                    hasRestored |= machine.Server?.Replica.Raft is { Role: Role.Leader } raft
+                        && raft.Followers.Any(each => each.State == ReplicationState.Snapshot);
+                }
+            };
+        });
+
+        var result = new Schedule(scenario, (ulong)seed, _calm with { ChecksRollingRestart = true }).Run();
+
+        Assert.Null(result.Property);
+        return hasRestored;
     }
 
     /// <summary>Starts a member with a damaged snapshot, and fails the first read after some operations.</summary>
