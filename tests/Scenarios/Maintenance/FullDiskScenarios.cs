@@ -154,6 +154,24 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
+    public void Writes_are_refused_once_no_other_leader_has_come_for_the_voters_that_are_silent() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 5);
+        Machine[] followers = [.. nodes.Except([LeaderOf(nodes)])];
+        LeaveFree(followers[0], 0);
+        lab.PutAll(nodes, _value);
+        lab.Sleep(2_000);
+        Assert.True(followers[0].Server!.Node.Space.Own.IsLogFull);
+        Array.ForEach(followers[1..3], down => down.Stop());
+        _ = lab.Begin(nodes, async clerk => await clerk.PutAsync("first", _value));
+
+        lab.Sleep(15_000);
+
+        var refusal = Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
+        Assert.Contains($"the disk of node {followers[0].Id}", refusal.Message);
+    });
+
+    [Fact]
     public void A_leader_with_a_full_log_hands_over_to_a_short_disk_so_that_deletions_go_on() => Run(lab =>
     {
         var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);

@@ -26,6 +26,9 @@ internal sealed class VoterDisks(
     /// <summary>Writes wait for a silent voter for as many election timeouts as for a shortage.</summary>
     private const int TimeoutsOfAbsence = DiskMonitor.SteadyRounds;
 
+    /// <summary>Followers that can replace a leader which commits nothing do so within this many rounds.</summary>
+    private const int RoundsToReplaceLeader = 8;
+
     private static readonly DiskReport _enough = new(DiskBalance.Unknown, DiskShortage.None);
 
     private static readonly DiskReport _lost = new(0, DiskShortage.Lasting)
@@ -38,6 +41,9 @@ internal sealed class VoterDisks(
 
     /// <summary>The rounds for which each follower has answered without a report.</summary>
     private Dictionary<NodeId, int> _unreportedRounds = [];
+
+    /// <summary>The replicas with uncommitted entries, and the rounds for which they have committed nothing.</summary>
+    private Dictionary<Raft, (LogIndex Commit, int Rounds)> _stalls = [];
 
     /// <summary>The bytes of all writes that this node has admitted.</summary>
     private long _admittedBytes;
@@ -126,6 +132,7 @@ internal sealed class VoterDisks(
         FollowLeaders();
         if (!account.IsAmple)
             CountUnreportedRounds();
+        CountStalls();
         _roundsUntilHandOver = Math.Max(0, _roundsUntilHandOver - 1);
         var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
         foreach (var (group, replica) in groups.OrderBy(each => each.Key))
@@ -175,9 +182,10 @@ internal sealed class VoterDisks(
 
     /// <summary>
     /// Whether a leader with space can commit nothing, while the other voters with space would be a majority. Perhaps
-    /// only this leader cannot reach them.
+    /// only this leader cannot reach them. If no other leader comes, they are down.
     /// </summary>
     private bool MayBeCutOffFromSpace(Raft leader) => HasSpace(leader, leader.Id)
+        && _stalls.GetValueOrDefault(leader).Rounds < RoundsToReplaceLeader
         && IsMajority(leader, voter => voter != leader.Id && HasSpace(leader, voter))
         && !IsMajority(leader, voter => IsPresent(leader, voter) && ReportOf(voter)?.Log != LogShortage.Full);
 
@@ -235,6 +243,15 @@ internal sealed class VoterDisks(
             select nodeOf(follower.Id);
         _unreportedRounds = unreported.Distinct()
             .ToDictionary(each => each, each => _unreportedRounds.GetValueOrDefault(each) + 1);
+    }
+
+    private void CountStalls()
+    {
+        var stalled = groups.Values.Select(replica => replica.Raft).Where(raft => raft.LastIndex > raft.CommitIndex);
+        _stalls = stalled.ToDictionary(raft => raft, raft => (raft.CommitIndex, RoundsOf(raft) + 1));
+
+        int RoundsOf(Raft raft) =>
+            _stalls.TryGetValue(raft, out var stall) && stall.Commit == raft.CommitIndex ? stall.Rounds : 0;
     }
 
     /// <summary>Whether a surplus is left after the writes that were admitted since it was measured.</summary>
