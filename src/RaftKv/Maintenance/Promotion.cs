@@ -17,6 +17,7 @@ internal sealed class Promotion(Clerk clerk, NodeId node, TextWriter progress)
 
     private readonly Queue<(long? Figure, string? Text)> _answers = [];
     private long _reportedAt = clerk.Time.GetTimestamp();
+    private string? _reported;
     private long? _advancedAt;
 
     /// <summary>Whether the Clerk's timeout limits the whole wait.</summary>
@@ -65,19 +66,26 @@ internal sealed class Promotion(Clerk clerk, NodeId node, TextWriter progress)
 
     private void NoteAnswer(KvReply busy)
     {
+        NoteAdvance(busy);
+        // A reason that never changes is no progress, and the error will name it.
+        _reported ??= busy.Detail;
+        if (busy.Detail == _reported || clerk.Time.GetElapsedTime(_reportedAt) < _reportInterval)
+            return;
+        _reportedAt = clerk.Time.GetTimestamp();
+        _reported = busy.Detail;
+        progress.WriteLine(busy.Detail);
+    }
+
+    private void NoteAdvance(KvReply busy)
+    {
         // A leader before 0.12.0 has the figure only in its text.
         var answer = (busy.CatchUp, busy.CatchUp is null ? busy.Detail : null);
         if (_answers.Contains(answer))
             return;
-        var now = clerk.Time.GetTimestamp();
         if (_answers.Count > 0)
-            _advancedAt = now;
+            _advancedAt = clerk.Time.GetTimestamp();
         if (_answers.Count == RememberedAnswers)
             _answers.Dequeue();
         _answers.Enqueue(answer);
-        if (clerk.Time.GetElapsedTime(_reportedAt, now) < _reportInterval)
-            return;
-        _reportedAt = now;
-        progress.WriteLine(busy.Detail);
     }
 }

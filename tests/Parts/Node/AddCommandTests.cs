@@ -75,6 +75,17 @@ public sealed class AddCommandTests : IDisposable
     }
 
     [Fact]
+    public void The_command_shows_a_new_reason_although_the_figure_stays()
+    {
+        RpcResult Busy() => RpcResult.Replied(
+            new KvReply(KvStatus.Busy, _world.NowMs < 10_000 ? "it is behind" : "it is too full") { CatchUp = 0 });
+
+        Assert.Null(Promote(() => Busy(), withinMs: 31_000));
+
+        Assert.StartsWith("it is too full", _error.ToString(), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void The_command_keeps_to_a_deadline_of_its_user()
     {
         Assert.Null(Promote(() => Loading(), withinMs: 31_000, hasDeadline: true));
