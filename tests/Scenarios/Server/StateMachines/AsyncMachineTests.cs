@@ -196,6 +196,25 @@ public sealed class AsyncMachineTests
             Assert.DoesNotContain("query", alone.Machine.Calls);
         });
 
+    [Fact]
+    public void The_caller_of_a_running_query_may_reuse_its_memory_after_a_refusal() => Rig.Run(async rig =>
+    {
+        var (alone, _) = await FoundAsync(rig, count: 1);
+        alone.Machine.Hold();
+        var bytes = "a"u8.ToArray();
+        var query = alone.Replica.QueryAsync(bytes);
+        await rig.SleepAsync(Rig.Moment);
+        alone.Machine.WaitsForDiskSpace = true;
+        Assert.Equal(ReadStatus.Busy, (await query).Outcome.Status);
+
+        bytes[0] = (byte)'b';
+        alone.Machine.WaitsForDiskSpace = false;
+        alone.Machine.Release();
+        await rig.SleepAsync(Rig.Moment);
+
+        Assert.Equal("a", alone.Machine.LastQuery);
+    });
+
     [Theory]
     [InlineData("query")]
     [InlineData("apply")]

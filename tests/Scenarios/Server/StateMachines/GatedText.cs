@@ -45,6 +45,8 @@ internal sealed class GatedText : IAsyncStateMachine<string>
 
     public bool WaitsForDiskSpace { get; set; }
 
+    public string? LastQuery { get; private set; }
+
     public CancellationToken LastToken { get; private set; }
 
     /// <summary>Lets each call wait until <see cref="Release"/>, whatever its token says.</summary>
@@ -93,7 +95,7 @@ internal sealed class GatedText : IAsyncStateMachine<string>
     public async ValueTask<string> QueryAsync(ReadOnlyMemory<byte> query, CancellationToken cancellationToken)
     {
         await PassAsync("query", cancellationToken);
-        return Text + Decode(query);
+        return Text + (LastQuery = Decode(query));
     }
 
     public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)

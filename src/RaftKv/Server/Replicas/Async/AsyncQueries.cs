@@ -78,10 +78,12 @@ internal sealed class AsyncQueries<TResult>(
         if (!calls.IsUsable || caller.Task.IsCompleted)
             return default;
         cancellationToken.ThrowIfCancellationRequested();
+        // The same can happen while the machine reads the query.
+        var own = query.ToArray();
         using var either = CancellationTokenSource.CreateLinkedTokenSource(calls.Stopping, cancellationToken);
         try
         {
-            return (true, await calls.RunOffLoopAsync(() => machine.QueryAsync(query, either.Token).AsTask()));
+            return (true, await calls.RunOffLoopAsync(() => machine.QueryAsync(own, either.Token).AsTask()));
         }
         catch (OperationCanceledException) when (calls.IsClosed)
         {
