@@ -172,6 +172,26 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
+    public void A_leader_without_a_majority_does_not_blame_the_disks() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        foreach (var node in nodes)
+        {
+            SetReplica(node, replica => replica with { Raft = replica.Raft with { CheckQuorum = false } });
+            node.Serve();
+        }
+
+        lab.PutAll(nodes, _value);
+        var leader = LeaderOf(nodes);
+        Array.ForEach([.. nodes.Except([leader])], down => down.Stop());
+        LeaveFree(leader, StoreBytes / 2);
+        lab.Sleep(5_000);
+
+        Assert.Throws<ClerkUnavailableException>(() => Put(lab, nodes));
+        Assert.Equal(Role.Leader, leader.Server!.Replica.Raft.Role);
+    });
+
+    [Fact]
     public void A_leader_with_a_full_log_hands_over_to_a_short_disk_so_that_deletions_go_on() => Run(lab =>
     {
         var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);

@@ -171,6 +171,9 @@ internal sealed class VoterDisks(
         if (MayBeCutOffFromSpace(leader))
             return null;
         var disks = leader.Configuration.Members.ToDictionary(member => member.Id, each => DiskOf(leader, each.Id));
+        // More space would not help a group whose majority is down, so its clients must not be told to make some.
+        if (!IsMajority(leader, voter => !ReferenceEquals(disks[voter], _lost)))
+            return new DiskVerdict(nodeOf(shortest), DiskShortage.None, LackingBytes: 0, LogShortage.None);
         // Each entry needs the leader's own log, whichever majority stores it.
         var log = Math.Max(OfMajority(disk => (long)disk.Log), (long)(ShortReportOf(leader, leader.Id)?.Log ?? 0));
         return new DiskVerdict(
