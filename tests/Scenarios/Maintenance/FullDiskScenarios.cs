@@ -192,6 +192,23 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
+    public void A_new_leader_does_not_count_on_the_space_of_a_voter_that_has_not_answered_it() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var former = LeaderOf(nodes);
+        Machine[] followers = [.. nodes.Except([former])];
+        LeaveFree(followers[0], StoreBytes / 2);
+        lab.Sleep(5_000);
+        var successor = followers[1].Server!;
+
+        former.Stop();
+        lab.Await("the election", () => successor.Replica.Raft.Role == Role.Leader);
+
+        for (var step = 0; step < 50; step++, lab.Sleep(20))
+            Assert.NotNull(successor.Node.Space.Voters.Judge(successor.Replica.Raft));
+    });
+
+    [Fact]
     public void A_leader_with_a_full_log_hands_over_to_a_short_disk_so_that_deletions_go_on() => Run(lab =>
     {
         var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);

@@ -160,8 +160,12 @@ internal sealed class VoterDisks(
                 && leader.ConditionOf(each) != MemberCondition.Stuck);
     }
 
-    /// <summary>The surplus of a voter that is catching up says nothing about the data that it still lacks.</summary>
-    private static bool IsLevel(Raft leader, NodeId voter) => voter == leader.Id || !leader.IsReceivingSnapshot(voter);
+    /// <summary>
+    /// The surplus of a voter that is catching up says nothing about the data that it still lacks. Nor does a new
+    /// leader know that a voter runs, before that has answered.
+    /// </summary>
+    private static bool IsLevel(Raft leader, NodeId voter) => voter == leader.Id
+        || (leader.Followers.Any(each => each.Id == voter && each.Round > 0) && !leader.IsReceivingSnapshot(voter));
 
     private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest)
     {
