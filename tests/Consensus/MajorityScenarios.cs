@@ -96,6 +96,22 @@ public sealed class MajorityScenarios
     }
 
     [Fact]
+    public void A_pause_of_the_leader_does_not_end_the_silence_of_a_voter()
+    {
+        var cluster = Running(size: 3);
+        cluster.Isolate(2);
+        cluster.Pass(_longSilence);
+        cluster[1].Now += cluster[1].Raft.Options.ElectionTimeout.Ticks * 3 / 4;
+        cluster[1].Step(Input.TimePassed);
+        Assert.Contains(cluster[1].Notices, notice => notice.Kind == NoticeKind.LoopLate);
+
+        var refused = cluster.Propose(1, (Remove, 3));
+
+        Assert.Equal(ProposalStatus.Refused, refused.Status);
+        Assert.StartsWith("node 2 has not answered for 3.", refused.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_voter_that_never_answered_at_its_new_address_counts_as_dead()
     {
         var cluster = Running(size: 3);

@@ -20,8 +20,8 @@ public sealed partial class Raft
     }
 
     /// <summary>
-    /// If the process was paused, the clock says nothing about the other servers or this server's disk. Restart the
-    /// timeouts.
+    /// If the process was paused, the clock says nothing about the other servers or this server's disk. So the pause
+    /// does not count. But a follower that was silent before it has not answered since.
     /// </summary>
     private void NoticeLateness(long now)
     {
@@ -32,7 +32,7 @@ public sealed partial class Raft
         _durability.RestartClock(now);
         foreach (var follower in _followers)
         {
-            follower.Contact.Heard(now);
+            follower.Contact.Heard(Math.Min(now, follower.AnsweredAt + late));
             follower.StoredAt += late;
         }
     }
