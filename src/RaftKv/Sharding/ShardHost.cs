@@ -31,6 +31,8 @@ public sealed class ShardHost : IDisposable
     private ReadOnlyMemory<byte> _bytes;
     private int _shards;
     private bool _isStopped;
+    private Exception? _fault;
+    private Action<Exception>? _failed;
 
     private ShardHost(KvServer controller, ShardHostOptions options)
     {
@@ -72,7 +74,18 @@ public sealed class ShardHost : IDisposable
     }
 
     /// <summary>Raised when a shard has failed. Then the node must stop.</summary>
-    public event Action<Exception>? Failed;
+    /// <remarks>A shard may fail while the later ones start, so a handler also learns of an earlier failure.</remarks>
+    public event Action<Exception>? Failed
+    {
+        add
+        {
+            _failed += value;
+            if (_fault is not null)
+                value?.Invoke(_fault);
+        }
+
+        remove => _failed -= value;
+    }
 
     /// <summary>The newest map that this node knows; <see langword="null"/>: none yet.</summary>
     public ShardMap? Map { get; private set; }
@@ -173,8 +186,10 @@ public sealed class ShardHost : IDisposable
 
     internal void Fail(Exception fault)
     {
-        if (!_isStopped && !LostFileException.IsCauseOf(fault))
-            Failed?.Invoke(fault);
+        if (_isStopped || LostFileException.IsCauseOf(fault))
+            return;
+        _fault ??= fault;
+        _failed?.Invoke(fault);
     }
 
     /// <summary>Why this node cannot serve its shards; <see langword="null"/> if it can.</summary>

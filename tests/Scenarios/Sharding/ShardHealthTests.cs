@@ -70,6 +70,26 @@ public sealed class ShardHealthTests
         Assert.Equal("shard 1 is still moving; it is on nodes 4", problem);
     }
 
+    /// <summary>A shard runs while the later ones start, and nobody can listen before the last one has.</summary>
+    [Fact]
+    public void A_late_handler_learns_that_a_shard_has_failed()
+    {
+        foreach (var host in _hosts)
+            host.Start();
+        _world.RunFor(TimeSpan.FromSeconds(5));
+        var fault = new IOException("the disk is broken");
+        Exception? reported = null;
+
+        _hosts[0].Post(() =>
+        {
+            _running[1].Shards.First().Replica.Fail(fault);
+            _running[1].Failed += failure => reported = failure;
+        });
+        _world.RunFor(TimeSpan.FromSeconds(1));
+
+        Assert.Same(fault, reported);
+    }
+
     private string HealthAfterAWhile(int id)
     {
         _world.RunFor(TimeSpan.FromSeconds(10));
