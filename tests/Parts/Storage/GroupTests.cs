@@ -170,6 +170,33 @@ public sealed class GroupTests
         }
     }
 
+    [Fact]
+    public void A_received_snapshot_that_has_room_at_its_first_piece_has_room_for_all() => Rig.Run(async rig =>
+    {
+        const int PieceBytes = 4_096;
+        const int Pieces = 5;
+        var disk = (SimStorage)rig.Host.Storage;
+        var sizeBytes = 1_000_000L;
+        var account = new DiskAccount(4096, rig.Platform with
+        {
+            FreeDiskBytes = () => disk.MeasureAsync(() => sizeBytes - disk.Volume.UsedBytes),
+        });
+        _bench.Options = _bench.Options with { Account = account };
+        using var storage = await OpenAsync(rig.Platform.Disk);
+        var group = (await storage.OpenGroupAsync(new GroupId(1), FirstStart.Joins)).Persister;
+        await account.MeasureAsync();
+        sizeBytes -= account.Balance.RoomFor(DiskUse.Reception)
+            - SnapshotHeader.FileBytesFor(Pieces * PieceBytes, group.ChunkBytes);
+        await account.MeasureAsync();
+
+        for (var offset = 0; offset < (Pieces - 1) * PieceBytes; offset += PieceBytes)
+        {
+            var receipt = await group.StoreChunkAsync(
+                new(new(2), new(1)), offset, Pieces * PieceBytes, new byte[PieceBytes]);
+            Assert.Equal(offset + PieceBytes, receipt.NextOffset);
+        }
+    });
+
     private Task<NodeStorage> OpenAsync(IDisk? disk = null) => NodeStorage.OpenAsync(
         disk ?? new SimDisk(_bench.Scheduler, null, _bench.Volume, _bench.Latencies), _bench.Options,
         StorageBench.Identity, isNew: true);

@@ -168,7 +168,9 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         {
             if (abandoned is not null)
                 await abandoned.DiscardAsync();
-            await RequireRoomAsync(totalBytes - reception.NextOffset, keptBytes);
+            // The header has taken its room with the first piece.
+            var headerBytes = reception.Writer is null ? 0 : SnapshotHeader.Bytes;
+            await RequireRoomAsync(totalBytes - reception.NextOffset, keptBytes - headerBytes);
             if (!reception.Expects(offset, data.Length))
                 return new SnapshotReceipt(reception.NextOffset, false);
             isStored = await StoreAsync(reception, data);
