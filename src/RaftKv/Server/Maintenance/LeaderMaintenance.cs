@@ -184,7 +184,20 @@ internal sealed class LeaderMaintenance : IDisposable
             var reply = await _proposer.ProposeAsync(command);
             ScheduleCheck();
             // One command ends a limited number of leases, so further ones may be due.
-            request = endsLeases && reply.Status == KvStatus.Ok ? NextRequest() : null;
+            request = endsLeases && reply.Status == KvStatus.Ok ? NextAfterExpiry() : null;
         }
+    }
+
+    /// <summary>
+    /// Leases that have become due during a slow commit get one more interval. Their renewals may have waited for that
+    /// commit, because a member opens a session before its first write.
+    /// </summary>
+    private KvRequest? NextAfterExpiry()
+    {
+        var dueMs = _machine.NextLeaseDueMs;
+        if (dueMs <= _machine.TimeMs || dueMs >= _stamper.TimeMs)
+            return NextRequest();
+        _timer.FireIn(_interval);
+        return null;
     }
 }
