@@ -73,7 +73,10 @@ internal sealed class ClassWorkload : IWorkload
         _clients.ForEach(client => client.Start());
     }
 
-    /// <summary>One check and one reload for a version may delay a call.</summary>
+    /// <summary>
+    /// One check and one reload for a version may delay a call. So may one question to a slow member, if the class has
+    /// no version yet or the clocks of the others disagree.
+    /// </summary>
     public void StartSteadyClient(AvailabilityCheck check)
     {
         var world = _run.World;
@@ -82,6 +85,9 @@ internal sealed class ClassWorkload : IWorkload
         check.Excuse(
             () => pauses.Exists(pause => world.Now < pause.End && pause.Server.Replica.Raft.Role == Role.Leader),
             limit: 2 * (_configuration.Class?.VersionWork ?? TimeSpan.Zero));
+        check.Excuse(
+            () => _cluster.Leaders.Any(leader => leader.Server?.Class?.Leader.WaitsForReports == true),
+            limit: _cluster.Machines[0].Options.Replica.Raft.MemberCallTimeout);
         AddClient(_configuration.Workload with { OperationTimeout = TimeSpan.Zero }).CallSteadily(check);
     }
 

@@ -44,7 +44,8 @@ internal sealed class Overtaking(SimCluster cluster, Machine machine, KvServer v
         }
 
         CutOff();
-        if (FindLeader() is not { } leader)
+        // Another fault may have healed the links. A leader cannot overtake itself, so its log would grow for ever.
+        if (FindLeader() is not { } leader || leader == victim)
             return true;
         if (leader.Replica.Raft.Log.BaseIndex > raft.LastIndex)
             return false;
