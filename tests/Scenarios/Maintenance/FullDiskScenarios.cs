@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
+using RaftKv.Wire;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
@@ -85,7 +86,7 @@ public sealed class FullDiskScenarios
 
         Assert.Contains("the disk of node", refusal.Message);
         lab.Sleep(1_000);
-        Assert.All(nodes, node => Assert.Contains("enlarge the disks", ProblemOfHealth(node, "NOSPACE")));
+        Assert.All(nodes, node => Assert.EndsWith("disks, or delete keys and compact", ProblemOfHealth(node, "NOSPACE")));
         Array.ForEach(nodes, node => LeaveFree(node, 100 * StoreBytes));
         lab.Sleep(3_000);
         Assert.All(nodes, node => Assert.Empty(FailuresOfHealth(node)));
@@ -192,20 +193,101 @@ public sealed class FullDiskScenarios
     });
 
     [Fact]
-    public void A_new_leader_does_not_count_on_the_space_of_a_voter_that_has_not_answered_it() => Run(lab =>
+    public void A_new_leader_does_not_count_on_a_voter_that_has_not_answered_it() => Run(lab =>
     {
         var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
         var former = LeaderOf(nodes);
         Machine[] followers = [.. nodes.Except([former])];
         LeaveFree(followers[0], StoreBytes / 2);
         lab.Sleep(5_000);
-        var successor = followers[1].Server!;
 
         former.Stop();
-        lab.Await("the election", () => successor.Replica.Raft.Role == Role.Leader);
+        // The follower with the lowest id stands first.
+        var leader = followers[0].Server!;
+        lab.Await("the election", () => leader.Replica.Raft.Role == Role.Leader);
 
         for (var step = 0; step < 50; step++, lab.Sleep(20))
-            Assert.NotNull(successor.Node.Space.Voters.Judge(successor.Replica.Raft));
+        {
+            Assert.NotNull(leader.Node.Space.Voters.Judge(leader.Replica.Raft));
+            Assert.Equal(NodeId.None, leader.Replica.Raft.Successor);
+        }
+    });
+
+    [Fact]
+    public void A_refusal_does_not_wait_for_the_log_of_a_silent_voter() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        LeaveFree(nodes.First(node => node != LeaderOf(nodes)), 0);
+        lab.PutAll(nodes, _value);
+        var leader = LeaderOf(nodes);
+        var sound = nodes.Single(node => node != leader && !node.Server!.Node.Space.Own.IsLogFull);
+        LeaveFree(leader, StoreBytes / 2);
+        lab.Sleep(5_000);
+
+        sound.Stop();
+        lab.Sleep(500);
+
+        var verdict = leader.Server!.Node.Space.Voters.Judge(leader.Server.Replica.Raft);
+        Assert.Equal((DiskShortage.Lasting, LogShortage.Full), (verdict?.Shortage, verdict?.Log));
+    });
+
+    [Fact]
+    public void The_retry_of_a_write_that_full_disks_have_refused_leaves_the_store_healthy() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 1, diskBytes: 100 * StoreBytes);
+        var client = Execute(new(KvRequest.OpenSession, new ClientId(7), new(1), new(1))).Result.Session!.Client;
+        var write = new KvCommand(KvRequest.Put("new", _value), client, new(1), new(1));
+        LeaveFree(nodes[0], StoreBytes / 2);
+        lab.Sleep(5_000);
+        Assert.Equal(KvStatus.Rejected, Execute(write).Status);
+        LeaveFree(nodes[0], 100 * StoreBytes);
+        lab.Sleep(3_000);
+
+        Assert.Equal(KvStatus.Rejected, Execute(write).Status);
+
+        Assert.Empty(FailuresOfHealth(nodes[0]));
+
+        KvReply Execute(KvCommand command)
+        {
+            KvReply reply = default!;
+            nodes[0].Post(async server => reply = await server.ExecuteAsync(command));
+            return reply;
+        }
+    });
+
+    [Theory]
+    [InlineData(StoreBytes / 2, false)]
+    [InlineData(0, true)]
+    public void A_full_store_promotes_a_learner_that_is_no_fuller_than_its_leader(int leftBytes, bool isTooFull) =>
+        Run(lab =>
+        {
+            var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+            Array.ForEach(nodes, node => LeaveFree(node, StoreBytes / 2));
+            lab.Sleep(5_000);
+            var leader = LeaderOf(nodes);
+            var other = nodes.First(node => node != leader);
+
+            LeaveFree(other, leftBytes);
+            lab.Sleep(2_000);
+
+            var voters = leader.Server!.Node.Space.Voters;
+            Assert.Equal(isTooFull, voters.IsTooFullForVote(GroupId.First, new NodeId(other.Id)));
+        });
+
+    [Fact]
+    public void A_leader_with_a_full_disk_prefers_a_distant_voter_to_one_that_reports_nothing() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3);
+        var full = LeaderOf(nodes);
+        var distant = nodes.First(node => node != full);
+        LeaveFree(distant, 100 * StoreBytes);
+        lab.World.Network.Link(distant.Host.Index, full.Host.Index).ExtraLatency = TimeSpan.FromSeconds(0.1);
+        lab.Sleep(2_000);
+
+        LeaveFree(full, 0);
+        lab.Sleep(3_000);
+
+        Assert.Same(distant, LeaderOf(nodes));
     });
 
     [Fact]

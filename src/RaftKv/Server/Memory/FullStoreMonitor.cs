@@ -18,6 +18,7 @@ internal sealed class FullStoreMonitor : IDisposable
     private readonly LogIndex _lastAtStart;
     private long? _fullAtBytes;
     private bool _areDisksFull;
+    private long _repeatedWrites;
 
     public FullStoreMonitor(KvStateMachine machine, Raft raft, NodeHealth health, NodeSpace space, DiskGuard disks)
     {
@@ -44,8 +45,11 @@ internal sealed class FullStoreMonitor : IDisposable
 
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
+        // A retry gets the result of its first attempt, and so says nothing about the present store.
+        var isRetry = _machine.RepeatedWrites != _repeatedWrites;
+        _repeatedWrites = _machine.RepeatedWrites;
         // A class and a disk have room again without any change of the store's size, so others report those.
-        var isRefused = result.Refusal?.Reason == KvReason.StoreFull && index > _lastAtStart;
+        var isRefused = result.Refusal?.Reason == KvReason.StoreFull && index > _lastAtStart && !isRetry;
         if (isRefused && command.Parts.Class is null && !DiskRefusal.Is(command))
             SetFullAt(DataBytes);
         else if (_fullAtBytes is { } bytes && (bytes != DataBytes || command.Operation == KvOperation.Compact))

@@ -26,7 +26,7 @@ internal sealed class VoterDisks(
     /// <summary>Writes wait for a silent voter for as many election timeouts as for a shortage.</summary>
     private const int TimeoutsOfAbsence = DiskMonitor.SteadyRounds;
 
-    /// <summary>Followers that can replace a leader which commits nothing do so within this many rounds.</summary>
+    /// <summary>Followers usually replace a leader that commits nothing within this many rounds, if they can.</summary>
     private const int RoundsToReplaceLeader = 8;
 
     private static readonly DiskReport _enough = new(DiskBalance.Unknown, DiskShortage.None);
@@ -91,11 +91,12 @@ internal sealed class VoterDisks(
 
     /// <summary>
     /// Whether a learner has no room for the leader's snapshot, or would stop the growth as a voter. A store that is
-    /// full on its leader, too, must still be able to replace a member.
+    /// full on its leader, too, must still be able to replace a member, by one that is not much fuller.
     /// </summary>
     public bool IsTooFullForVote(GroupId group, NodeId learner) => ReportOf(learner) is { } report
         && (report.WaitingGroups.Contains(group)
-            || (report.Shortage != DiskShortage.None && own.Shortage == DiskShortage.None));
+            || (report.Shortage != DiskShortage.None && (own.Shortage == DiskShortage.None
+                || report.SurplusBytes < own.SurplusBytes - account.Balance.ReserveBytes)));
 
     /// <summary>The surplus that a majority of the voters has at least.</summary>
     public long SurplusOfMajority(Raft leader) => leader.Configuration.Reached(voter => SurplusOf(leader, voter));
@@ -160,12 +161,13 @@ internal sealed class VoterDisks(
                 && leader.ConditionOf(each) != MemberCondition.Stuck);
     }
 
-    /// <summary>
-    /// The surplus of a voter that is catching up says nothing about the data that it still lacks. Nor does a new
-    /// leader know that a voter runs, before that has answered.
-    /// </summary>
-    private static bool IsLevel(Raft leader, NodeId voter) => voter == leader.Id
-        || (leader.Followers.Any(each => each.Id == voter && each.Round > 0) && !leader.IsReceivingSnapshot(voter));
+    /// <summary>Whether a voter is known to run. A new leader takes each one for present at first.</summary>
+    private static bool HasAnswered(Raft leader, NodeId voter) =>
+        leader.Followers.Any(each => each.Id == voter && each.Round > 0);
+
+    /// <summary>The surplus of a voter that is catching up says nothing about the data that it still lacks.</summary>
+    private static bool IsLevel(Raft leader, NodeId voter) =>
+        voter == leader.Id || (HasAnswered(leader, voter) && !leader.IsReceivingSnapshot(voter));
 
     private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest)
     {
@@ -179,12 +181,16 @@ internal sealed class VoterDisks(
         if (!IsMajority(leader, voter => !ReferenceEquals(disks[voter], _lost)))
             return new DiskVerdict(nodeOf(shortest), DiskShortage.None, LackingBytes: 0, LogShortage.None);
         // Each entry needs the leader's own log, whichever majority stores it.
-        var log = Math.Max(OfMajority(disk => (long)disk.Log), (long)(ShortReportOf(leader, leader.Id)?.Log ?? 0));
+        var log = Math.Max(OfMajority(voter => (long)LogOf(voter)), (long)LogOf(leader.Id));
         return new DiskVerdict(
-            nodeOf(shortest), (DiskShortage)OfMajority(disk => (long)disk.Shortage),
-            OfMajority(disk => disk.LackingBytes), (LogShortage)log);
+            nodeOf(shortest), (DiskShortage)OfMajority(voter => (long)disks[voter].Shortage),
+            OfMajority(voter => disks[voter].LackingBytes), (LogShortage)log);
 
-        long OfMajority(Func<DiskReport, long> lackOf) => -leader.Configuration.Reached(voter => -lackOf(disks[voter]));
+        long OfMajority(Func<NodeId, long> lackOf) => -leader.Configuration.Reached(voter => -lackOf(voter));
+
+        // A voter that may soon come back still stores no refusal now.
+        LogShortage LogOf(NodeId voter) => ShortReportOf(leader, voter)?.Log
+            ?? (IsPresent(leader, voter) ? LogShortage.None : LogShortage.Full);
     }
 
     /// <summary>
@@ -284,18 +290,19 @@ internal sealed class VoterDisks(
 
     /// <summary>Finds the current voter with the most space, if the others can go on without this node.</summary>
     /// <remarks>
-    /// One that answers late may be too far from the others to keep the leadership. One that reports nothing comes
-    /// last. It may run an older release, which ends on a full disk.
+    /// One that reports nothing comes last. It may run an older release, which ends on a full disk. One that answers
+    /// late may be too far from the others to keep the leadership.
     /// </remarks>
     private NodeId? FindSuccessor(Raft leader)
     {
         var leastBytes = account.Balance.UnitBytes;
         var others = leader.Configuration.Voters
-            .Where(voter => voter != leader.Id && IsPresent(leader, voter) && DoesBetter(voter))
+            .Where(voter => HasAnswered(leader, voter) && IsPresent(leader, voter) && DoesBetter(voter))
             .ToList();
-        return others.Count > 0 && IsMajority(leader, others.Contains)
-            ? others.MaxBy(voter => (IsCurrent(voter), AnswersInTime(voter), ReportOf(voter)?.SurplusBytes ?? 0))
-            : null;
+        return others.Count > 0 && IsMajority(leader, others.Contains) ? others.MaxBy(RankOf) : null;
+
+        (bool, bool, bool, long) RankOf(NodeId voter) =>
+            (IsCurrent(voter), ReportOf(voter) is not null, AnswersInTime(voter), ReportOf(voter)?.SurplusBytes ?? 0);
 
         // A leader with a full log takes no deletion either, so any log with room is better.
         bool DoesBetter(NodeId voter) =>

@@ -22,6 +22,9 @@ internal sealed class NodeHealth : IDisposable
     private const string DisksAreFull =
         "the store is full: no majority of its voters has disk space for more data; enlarge the disks, or delete keys";
 
+    private const string StoreIsFull =
+        "the store is full: keys and history have reached the quota or filled the memory; delete keys";
+
     private readonly RaftNode _node;
     private readonly DiskProbe _probe;
     private readonly HealthCheck _disk;
@@ -66,9 +69,9 @@ internal sealed class NodeHealth : IDisposable
     public int StoresOnFullDisks { get; set; }
 
     /// <summary>Says why such a store is full; <see langword="null"/> if none is. Any thread may read it.</summary>
-    public string? WhyStoreIsFull => StoresOnFullDisks > 0 ? DisksAreFull
-        : FullStores == 0 ? null
-        : $"{(_node.Options.NodesReturn ? KvRefusal.OutOfSpace.ForShard() : KvRefusal.OutOfSpace)}";
+    public string? WhyStoreIsFull => StoresOnFullDisks > 0 ? WithAdvice(DisksAreFull)
+        : FullStores > 0 ? WithAdvice(StoreIsFull)
+        : null;
 
     /// <summary>The members that the node's options name.</summary>
     public IReadOnlyList<Member> Configured { get; set; } = [];
@@ -175,6 +178,9 @@ internal sealed class NodeHealth : IDisposable
     private HealthResult JudgeDisk(string? problemOfProbe) => DiskFault is { } lack
         ? new("disk", lack) { IsShared = Space.IsFaultShared }
         : new("disk", problemOfProbe);
+
+    /// <summary>Shards have no command to compact.</summary>
+    private string WithAdvice(string problem) => _node.Options.NodesReturn ? problem : $"{problem} and compact";
 
     private List<ReplicaHealth> NeededReplicas()
     {
