@@ -86,7 +86,8 @@ public sealed class FullDiskScenarios
 
         Assert.Contains("the disk of node", refusal.Message);
         lab.Sleep(1_000);
-        Assert.All(nodes, node => Assert.EndsWith("disks, or delete keys and compact", ProblemOfHealth(node, "NOSPACE")));
+        Assert.All(
+            nodes, node => Assert.EndsWith("disks, or delete keys and compact", ProblemOfHealth(node, "NOSPACE")));
         Array.ForEach(nodes, node => LeaveFree(node, 100 * StoreBytes));
         lab.Sleep(3_000);
         Assert.All(nodes, node => Assert.Empty(FailuresOfHealth(node)));
