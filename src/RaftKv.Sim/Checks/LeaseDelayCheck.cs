@@ -21,7 +21,7 @@ internal sealed class LeaseDelayCheck(KvServer server)
     private TimeSpan _overdue;
 
     private bool IsIdle => server.Replica.Applied == _raft.LastIndex && _raft.DurableIndex == _raft.LastIndex
-        && _raft.Successor == NodeId.None && !server.Replica.Snapshots.IsSaving;
+        && _raft.Successor == NodeId.None && !server.Replica.Snapshots.IsSaving && !server.Replica.Disk.IsLogFull;
 
     public void TurnEnded()
     {

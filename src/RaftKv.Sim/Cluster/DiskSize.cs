@@ -15,7 +15,6 @@ internal sealed class DiskSize(Machine machine)
     private const int NoSpace = 28;
 
     private long _bytes;
-    private bool _hasBeenShort;
 
     /// <summary>Occurs when the node has learnt its free space.</summary>
     public event Action? Measured;
@@ -29,6 +28,9 @@ internal sealed class DiskSize(Machine machine)
     /// <summary>Whether the disk has a size, or a fault has filled it.</summary>
     public bool IsLimited => SpareBytes > 0 || Volume.Faults.CapacityBytes < long.MaxValue;
 
+    /// <summary>Whether the node may have met the limit of its disk.</summary>
+    public bool HasBeenShort { get; private set; }
+
     private SimVolume Volume => machine.Disk.Volume;
 
     /// <summary>The free space that the node sees. As on a real disk, its earlier writes have taken theirs.</summary>
@@ -40,10 +42,10 @@ internal sealed class DiskSize(Machine machine)
     public void LeaveFree(long bytes) => _bytes = Volume.UsedBytes + bytes;
 
     /// <summary>Records that the node may have met the limit of its disk.</summary>
-    public void NoteLimit() => _hasBeenShort |= IsLimited;
+    public void NoteLimit() => HasBeenShort |= IsLimited;
 
     /// <summary>Whether a failure is the refusal of a snapshot, and this disk can be its cause.</summary>
-    public bool Explains(Exception failure) => _hasBeenShort && IsRefusal(failure);
+    public bool Explains(Exception failure) => HasBeenShort && IsRefusal(failure);
 
     /// <summary>Whether a server has refused a snapshot for lack of room.</summary>
     public static bool IsRefusal(Exception failure) =>

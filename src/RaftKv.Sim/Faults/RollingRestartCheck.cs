@@ -19,6 +19,7 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
     /// <summary>Longer than a leader waits for a silent reader of its snapshot.</summary>
     private const int TimeoutsOfSlowStart = 32;
 
+    private bool _expectsHandOver;
     private bool _hasUnplannedLeader;
 
     /// <summary>The position up to which the newest leader had compacted its log before its election.</summary>
@@ -38,7 +39,9 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
 
     private void OnElected(Raft? leader)
     {
-        _hasUnplannedLeader |= leader?.IsTransfer != true;
+        // The balance of shards hands over, too. Its successor knows nothing about a member that has stopped.
+        _hasUnplannedLeader |= !_expectsHandOver || leader?.IsTransfer != true;
+        _expectsHandOver = false;
         _baseOfSuccessor = leader?.Log.BaseIndex ?? LogIndex.Zero;
     }
 
@@ -51,6 +54,7 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
         if (!Overtaking.IsPossible(store.ServerOn(machine)!.Replica.Raft))
             return;
         _hasUnplannedLeader = false;
+        _expectsHandOver = isLeader;
         _baseOfSuccessor = LogIndex.Zero;
         Stop(machine);
         store.Write(MissedWrites / 2);

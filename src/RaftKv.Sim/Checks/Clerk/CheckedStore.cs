@@ -29,6 +29,9 @@ internal sealed class CheckedStore
     /// <summary>The users; null if everybody may do everything.</summary>
     public ClerkUsers? Users { get; init; }
 
+    /// <summary>Says whether the seed has limited the disk that a refusal names.</summary>
+    public Func<KvRefusal, bool> NamesShortDisk { get; init; } = static _ => false;
+
     public IReadOnlyList<StoreOracle> Oracles { get; }
 
     /// <summary>The model of a store without shards.</summary>
@@ -81,6 +84,10 @@ internal sealed class CheckedStore
 
         // A leader without memory may propose another command instead. Judge notices if this one has run, too.
         if (ClerkRefusals.IsRefusal(refusal) && Oracle.Refusals.MayLackMemory(request))
+            return;
+
+        // So may one whose disks are full, or it proposes nothing at all.
+        if (refusal is { IsForDisk: true } && RequestRules.Writes(request) && NamesShortDisk(refusal))
             return;
 
         // These reasons do not depend on the state.

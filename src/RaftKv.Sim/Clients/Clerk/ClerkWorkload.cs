@@ -278,6 +278,8 @@ internal sealed class ClerkWorkload : IWorkload
         {
             History = hasHistory ? new CheckedHistory(_run) : null,
             Users = _users,
+            NamesShortDisk = refusal => _cluster.Machines.Any(
+                machine => machine.Size.HasBeenShort && refusal == refusal.ForDiskOf(machine.Id)),
         };
         if (store.History is not null)
             _histories.Add(store.History);

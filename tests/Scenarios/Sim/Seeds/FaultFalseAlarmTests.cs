@@ -100,6 +100,55 @@ public sealed class FaultFalseAlarmTests
     public void A_stopped_leader_may_need_a_snapshot_for_entries_that_its_slow_disk_has_lost() =>
         Assert.Contains(Enumerable.Range(1, 30), RestartsSlowLeaderWithSnapshot);
 
+    [Fact]
+    public void A_stopped_follower_may_need_a_snapshot_after_a_hand_over_between_the_others()
+    {
+        var hasRestored = false;
+        var scenario = new ClusterScenario(watch: (world, cluster) =>
+        {
+            var wasDown = false;
+            world.Scheduler.CallbackEnded += _ =>
+            {
+                var isDown = cluster.Machines.Any(machine => machine.Server is null);
+                if (isDown && !wasDown && cluster.Leaders.FirstOrDefault() is { Server: { } server } leader)
+                    leader.Host.Post(() => server.Replica.TransferAsync());
+                wasDown = isDown;
+                hasRestored |= cluster.Machines.Any(SendsSnapshot);
+            };
+        });
+
+        var result = new Schedule(scenario, 1, _calm with { ChecksRollingRestart = true }).Run();
+
+        Assert.Null(result.Property);
+        Assert.True(hasRestored);
+    }
+
+    [Fact]
+    public void A_leader_with_a_full_log_records_no_time_and_refuses_writes_outside_the_log()
+    {
+        var settings = _calm with { Nodes = 1 };
+        var (run, cluster) = Clusters.Create(settings);
+        cluster.Configure(options => options with { Storage = options.Storage with { SegmentBytes = 4096 } });
+        var workload = new ClerkWorkload(run, cluster, settings);
+        Clusters.Start(run, cluster);
+        var guest = workload.AddGuest("guest", 100, GroupId.First);
+        guest.Run(job => job.ExecuteAsync(KvRequest.GrantLease(TimeSpan.FromSeconds(10))));
+        run.World.RunFor(_timeout * 5);
+        var machine = cluster.Machines[0];
+
+        machine.Size.FixedBytes = 1;
+        machine.Host.Post(() => machine.Server!.Node.Files.Account.RequestRound());
+        run.World.RunFor(TimeSpan.FromSeconds(5));
+        Task? writing = null;
+        guest.Run(job => writing = job.ExecuteAsync(KvRequest.Put("k", "v")));
+        run.World.RunFor(_timeout);
+
+        Assert.Null(run.World.Failure);
+        Assert.Contains("the disk of node 1", writing?.Exception?.Message);
+        Assert.True(machine.Server!.Replica.Disk.IsLogFull);
+        Assert.Equal(1, machine.Server.StateMachine.LeaseCount);
+    }
+
     [Theory]
     [InlineData(200, true)]
     [InlineData(60_000, false)]
@@ -297,6 +346,9 @@ public sealed class FaultFalseAlarmTests
         }
     }
 
+    private static bool SendsSnapshot(Machine machine) => machine.Server?.Replica.Raft is { Role: Role.Leader } raft
+        && raft.Followers.Any(each => each.State == ReplicationState.Snapshot);
+
     /// <summary>Runs the rolling restart with leaders that flush far more slowly than their followers.</summary>
     private static bool RestartsSlowLeaderWithSnapshot(int seed)
     {
@@ -309,8 +361,7 @@ public sealed class FaultFalseAlarmTests
                 {
                     var leads = machine.Server?.Replica.Raft.Role == Role.Leader;
                     machine.Host.DiskFaults.LeastFlushTime = leads ? _timeout / 4 : TimeSpan.Zero;
-                    hasRestored |= machine.Server?.Replica.Raft is { Role: Role.Leader } raft
-                        && raft.Followers.Any(each => each.State == ReplicationState.Snapshot);
+                    hasRestored |= SendsSnapshot(machine);
                 }
             };
         });
