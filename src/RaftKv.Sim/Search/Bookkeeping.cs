@@ -6,11 +6,13 @@ namespace RaftKv.Sim.Search;
 /// Checks what a core notes down in a step: its followers, and the snapshots that it sends or receives. A later
 /// heartbeat or probe would correct a mistake in them.
 /// </summary>
-internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects)
+internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects, long lateness)
 {
     private readonly LogIndex _last = raft.LastIndex;
     private readonly Configuration _members = raft.Configuration;
     private readonly int _chunks = effects.SnapshotChunks.Count;
+    private readonly bool _wasLeader = raft.Role == Role.Leader;
+    private readonly Dictionary<NodeId, long>? _silenceBeforePause = lateness > 0 ? SilenceAtDeadline(raft) : null;
 
     private readonly bool _hasEndOfSnapshot = input.Kind == InputKind.SnapshotStored
         && raft.Log.Contains(input.Message.InstallSnapshot.Snapshot.Index, input.Message.InstallSnapshot.Snapshot.Term);
@@ -26,13 +28,17 @@ internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects)
             CheckInstalled(reply);
         if (!ReferenceEquals(raft.Configuration, _members))
             CheckFollowers();
-        if (wasPaused)
-            CheckSilence();
+        if (wasPaused && _silenceBeforePause is not null)
+            CheckSilence(_silenceBeforePause, input);
         var count = effects.Writes.Count + effects.Messages.Count + effects.Proposals.Count + effects.Reads.Count
             + effects.Transfers.Count + effects.SnapshotReads.Count + effects.SnapshotChunks.Count
             + effects.SpillReads.Count + effects.Notices.Count;
         Require(effects.IsEmpty == (count == 0 && effects.Restore is null), "say whether it has effects");
     }
+
+    /// <summary>A pause begins at the deadline that the core has missed.</summary>
+    private static Dictionary<NodeId, long> SilenceAtDeadline(Raft raft) =>
+        raft.Followers.ToDictionary(follower => follower.Id, follower => raft.NextDeadline - follower.AnsweredAt);
 
     private void CheckInstalled(Message reply)
     {
@@ -52,10 +58,16 @@ internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects)
         Require(known.SequenceEqual(others), "know the other members");
     }
 
-    private void CheckSilence()
+    private void CheckSilence(Dictionary<NodeId, long> beforePause, in Input input)
     {
         foreach (var follower in raft.Followers)
-            Require(follower.AnsweredAt == raft.Now, "count the silence of its followers from the end of a pause");
+        {
+            var before = Math.Max(0, beforePause.GetValueOrDefault(follower.Id));
+            var silence = raft.Now - follower.AnsweredAt;
+            Require(silence <= before, "leave a pause out of the silence of its followers");
+            if (_wasLeader && input.Kind == InputKind.TimePassed)
+                Require(silence == before, "remember after a pause which followers were silent");
+        }
     }
 
     private void Require(bool isDone, string duty)

@@ -23,7 +23,7 @@ internal static class Duties
         var choosesSuccessor = input.Kind == InputKind.Transfer && input.Target == NodeId.None
             && raft.Successor == NodeId.None;
         var notices = effects.Notices.Count;
-        var bookkeeping = new Bookkeeping(raft, input, effects);
+        var bookkeeping = new Bookkeeping(raft, input, effects, lateness);
         raft.Step(now, input, effects);
         var reportsPause = effects.Notices.Count > notices && effects.Notices[notices].Kind == NoticeKind.LoopLate;
         bookkeeping.Check(input, reportsPause);
