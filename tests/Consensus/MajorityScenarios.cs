@@ -111,6 +111,25 @@ public sealed class MajorityScenarios
         Assert.StartsWith("node 2 has not answered for 3.", refused.Reason, StringComparison.Ordinal);
     }
 
+    /// <summary>A real event loop handles its input before it fires its timers.</summary>
+    [Fact]
+    public void A_pause_is_left_out_only_once_if_several_turns_precede_the_timer()
+    {
+        var cluster = Running(size: 3);
+        cluster.Isolate(2);
+        cluster.Pass(_longSilence);
+        var leader = cluster[1];
+        leader.Now += _longSilence.Ticks;
+        for (var turn = 0; turn < 3; turn++, leader.Now++)
+            leader.Step(Input.BatchEnd);
+        leader.Step(Input.TimePassed);
+
+        var refused = cluster.Propose(1, (Remove, 3));
+
+        Assert.Equal(ProposalStatus.Refused, refused.Status);
+        Assert.StartsWith("node 2 has not answered for 3.", refused.Reason, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_voter_that_never_answered_at_its_new_address_counts_as_dead()
     {

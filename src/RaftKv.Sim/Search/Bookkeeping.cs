@@ -12,7 +12,7 @@ internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects,
     private readonly Configuration _members = raft.Configuration;
     private readonly int _chunks = effects.SnapshotChunks.Count;
     private readonly bool _wasLeader = raft.Role == Role.Leader;
-    private readonly Dictionary<NodeId, long>? _silenceBeforePause = lateness > 0 ? SilenceAtDeadline(raft) : null;
+    private readonly Dictionary<NodeId, long>? _silenceBeforePause = lateness > 0 ? SilenceAtPause(raft) : null;
 
     private readonly bool _hasEndOfSnapshot = input.Kind == InputKind.SnapshotStored
         && raft.Log.Contains(input.Message.InstallSnapshot.Snapshot.Index, input.Message.InstallSnapshot.Snapshot.Term);
@@ -36,9 +36,12 @@ internal readonly struct Bookkeeping(Raft raft, in Input input, Effects effects,
         Require(effects.IsEmpty == (count == 0 && effects.Restore is null), "say whether it has effects");
     }
 
-    /// <summary>A pause begins at the deadline that the core has missed.</summary>
-    private static Dictionary<NodeId, long> SilenceAtDeadline(Raft raft) =>
-        raft.Followers.ToDictionary(follower => follower.Id, follower => raft.NextDeadline - follower.AnsweredAt);
+    /// <summary>A pause begins at the deadline that the core has missed, but not before its last step.</summary>
+    private static Dictionary<NodeId, long> SilenceAtPause(Raft raft)
+    {
+        var begin = Math.Max(raft.NextDeadline, raft.Now);
+        return raft.Followers.ToDictionary(follower => follower.Id, follower => begin - follower.AnsweredAt);
+    }
 
     private void CheckInstalled(Message reply)
     {

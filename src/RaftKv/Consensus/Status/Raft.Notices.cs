@@ -30,10 +30,12 @@ public sealed partial class Raft
             return;
         Report(NoticeKind.LoopLate, value: late);
         _durability.RestartClock(now);
+        // The deadline stays in the past until the timer fires, and other inputs may come first.
+        var pause = Math.Min(late, now - _now);
         foreach (var follower in _followers)
         {
-            follower.Contact.Heard(Math.Min(now, follower.AnsweredAt + late));
-            follower.StoredAt += late;
+            follower.Contact.Heard(Math.Min(now, follower.AnsweredAt + pause));
+            follower.StoredAt += pause;
         }
     }
 
