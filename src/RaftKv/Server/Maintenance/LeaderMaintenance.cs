@@ -69,6 +69,8 @@ internal sealed class LeaderMaintenance : IDisposable
         watches.DeadlineAdded += ScheduleCheck;
     }
 
+    private bool Leads => _replica.Raft.Role == Role.Leader && !_replica.State.IsDropped;
+
     private bool MayBeginHistory => (!_machine.HasHistory && _versions.AllowHistory) || _versions.IsRecordDue;
 
     /// <summary>
@@ -156,7 +158,7 @@ internal sealed class LeaderMaintenance : IDisposable
     /// <summary>Chooses the most urgent command; <see langword="null"/> if none is due.</summary>
     private KvRequest? NextRequest()
     {
-        if (_replica.Raft.Role != Role.Leader || _replica.State.IsDropped)
+        if (!Leads)
             return null;
         // Ask for the time even if nothing is due: the leader's clock begins to run with the first question.
         var now = _stamper.TimeMs;
@@ -166,7 +168,7 @@ internal sealed class LeaderMaintenance : IDisposable
             return null;
         if (NextLeaseCommandMs() < now)
             return KvRequest.ExpireLeases;
-        return _retention.Due is > 0 and var revision ? KvRequest.Compact(revision) : null;
+        return DueCompaction();
     }
 
     private void Propose(KvRequest request) => _proposing.Start(_ => ProposeAsync(request));
@@ -194,10 +196,15 @@ internal sealed class LeaderMaintenance : IDisposable
     /// </summary>
     private KvRequest? NextAfterExpiry()
     {
+        if (!Leads)
+            return null;
         var dueMs = _machine.NextLeaseDueMs;
         if (dueMs <= _machine.TimeMs || dueMs >= _stamper.TimeMs)
             return NextRequest();
         _timer.FireIn(_interval);
-        return null;
+        // The next check begins with the leases again, so a compaction would never get its turn.
+        return DueCompaction();
     }
+
+    private KvRequest? DueCompaction() => _retention.Due is > 0 and var revision ? KvRequest.Compact(revision) : null;
 }
