@@ -214,22 +214,39 @@ public sealed class FullDiskScenarios
         }
     });
 
-    [Fact]
-    public void A_refusal_does_not_wait_for_the_log_of_a_silent_voter() => Run(lab =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_refusal_does_not_wait_for_the_log_of_a_silent_voter(bool wasShort) => Run(lab =>
     {
-        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
-        LeaveFree(nodes.First(node => node != LeaderOf(nodes)), 0);
-        lab.PutAll(nodes, _value);
-        var leader = LeaderOf(nodes);
-        var sound = nodes.Single(node => node != leader && !node.Server!.Node.Space.Own.IsLogFull);
-        LeaveFree(leader, StoreBytes / 2);
-        lab.Sleep(5_000);
+        var (leader, needed) = ShortLeaderBesideFullLog(lab);
+        if (wasShort)
+            LeaveFree(needed, StoreBytes / 2);
+        lab.Sleep(6_000);
 
-        sound.Stop();
+        needed.Stop();
         lab.Sleep(500);
 
-        var verdict = leader.Server!.Node.Space.Voters.Judge(leader.Server.Replica.Raft);
-        Assert.Equal((DiskShortage.Lasting, LogShortage.Full), (verdict?.Shortage, verdict?.Log));
+        var guard = new DiskGuard(leader.Server!.Replica, leader.Server.StateMachine, leader.Server.Node.Space);
+        Assert.Equal(DiskAnswer.RefuseAtOnce, guard.Judge(KvRequest.Put("new", _value), _value.Length)?.Answer);
+    });
+
+    [Fact]
+    public void A_new_client_can_delete_keys_while_a_voter_with_space_restarts() => Run(lab =>
+    {
+        var (leader, needed) = ShortLeaderBesideFullLog(lab);
+        lab.Sleep(6_000);
+        var timeoutMs = (int)leader.Server!.Replica.Raft.Options.ElectionTimeout.TotalMilliseconds;
+        needed.Stop();
+        lab.Sleep(timeoutMs * 3 / 2);
+        DeleteResult? result = null;
+
+        var wait = lab.Begin([leader], async clerk => result = await clerk.DeleteAsync("key1"));
+        lab.Sleep(timeoutMs / 2);
+        needed.Serve();
+        wait();
+
+        Assert.True(result?.Existed);
     });
 
     [Fact]
@@ -513,6 +530,17 @@ public sealed class FullDiskScenarios
     });
 
     private static KvOptions KvOptionsOfEtcd => new() { MaxHistoryBytes = 0 };
+
+    /// <summary>Of three members, only the one follower with space can store the leader's entries.</summary>
+    private static (Machine Leader, Machine Needed) ShortLeaderBesideFullLog(OperatorLab lab)
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        LeaveFree(nodes.First(node => node != LeaderOf(nodes)), 0);
+        lab.PutAll(nodes, _value);
+        var leader = LeaderOf(nodes);
+        LeaveFree(leader, StoreBytes / 2);
+        return (leader, nodes.Single(node => node != leader && !node.Server!.Node.Space.Own.IsLogFull));
+    }
 
     private static void Put(OperatorLab lab, Machine[] nodes) =>
         lab.Ask(nodes, async clerk => await clerk.PutAsync("new", _value));

@@ -49,7 +49,7 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, NodeSp
             || machine.Alarms.Has(KvAlarmKind.NoSpace);
         if (bytes > 0)
         {
-            var refusal = verdict.Log == LogShortage.None ? DiskAnswer.RefuseInLog : DiskAnswer.RefuseAtOnce;
+            var refusal = verdict.CanLogRefusal ? DiskAnswer.RefuseInLog : DiskAnswer.RefuseAtOnce;
             return (isFinal ? refusal : DiskAnswer.Wait, verdict.Member);
         }
 

@@ -181,16 +181,16 @@ internal sealed class VoterDisks(
         if (!IsMajority(leader, voter => !ReferenceEquals(disks[voter], _lost)))
             return new DiskVerdict(nodeOf(shortest), DiskShortage.None, LackingBytes: 0, LogShortage.None);
         // Each entry needs the leader's own log, whichever majority stores it.
-        var log = Math.Max(OfMajority(voter => (long)LogOf(voter)), (long)LogOf(leader.Id));
+        var ownLog = DiskOf(leader, leader.Id).Log;
+        var log = (LogShortage)Math.Max(OfMajority(voter => (long)disks[voter].Log), (long)ownLog);
+        // A voter that may soon come back still stores no refusal now.
+        var canLogRefusal = log == LogShortage.None
+            && IsMajority(leader, voter => IsPresent(leader, voter) && disks[voter].Log == LogShortage.None);
         return new DiskVerdict(
             nodeOf(shortest), (DiskShortage)OfMajority(voter => (long)disks[voter].Shortage),
-            OfMajority(voter => disks[voter].LackingBytes), (LogShortage)log);
+            OfMajority(voter => disks[voter].LackingBytes), log, canLogRefusal);
 
         long OfMajority(Func<NodeId, long> lackOf) => -leader.Configuration.Reached(voter => -lackOf(voter));
-
-        // A voter that may soon come back still stores no refusal now.
-        LogShortage LogOf(NodeId voter) => ShortReportOf(leader, voter)?.Log
-            ?? (IsPresent(leader, voter) ? LogShortage.None : LogShortage.Full);
     }
 
     /// <summary>
@@ -323,4 +323,6 @@ internal sealed class VoterDisks(
 /// </param>
 /// <param name="LackingBytes">By how much the states must shrink, so that a majority gets space.</param>
 /// <param name="Log">The shortage of the logs that no majority escapes.</param>
-internal readonly record struct DiskVerdict(NodeId Member, DiskShortage Shortage, long LackingBytes, LogShortage Log);
+/// <param name="CanLogRefusal">Whether a majority answers now, and has room in its logs for a refusal.</param>
+internal readonly record struct DiskVerdict(
+    NodeId Member, DiskShortage Shortage, long LackingBytes, LogShortage Log, bool CanLogRefusal = false);
