@@ -50,7 +50,7 @@ internal static class Duties
         else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != before.ElectionDeadline && !raft.IsOnlyVoter)
             Require(raft, cluster.Turns.IsInTurn(raft, input.Target), "take its turn in a fast failover");
         else if (input.Message is { Kind: MessageKind.AppendEntries } message && message.From == raft.Leader)
-            Require(raft, message.Term < raft.Term || Knows(raft, message.AppendEntries), "learn what is committed");
+            Require(raft, message.Term != raft.Term || Knows(raft, message.AppendEntries), "learn what is committed");
     }
 
     /// <summary>Call this at the end of a turn in which a leader has begun a round of heartbeats.</summary>
