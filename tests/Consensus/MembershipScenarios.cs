@@ -224,6 +224,20 @@ public sealed class MembershipScenarios
         Assert.Equal(Role.Leader, cluster[3].Raft.Role);
     }
 
+    [Fact]
+    public void A_removed_leader_that_hears_nothing_of_its_successor_keeps_no_reader_waiting()
+    {
+        var cluster = TestCluster.Founded(size: 3);
+        cluster.Lose = message => message.To == Id(1) && message.Term > cluster[1].Raft.Term;
+        Assert.Null(cluster.Change(1, (Remove, 1)));
+        Assert.Equal((Role.Leader, Role.Leader), (cluster[1].Raft.Role, cluster[2].Raft.Role));
+
+        cluster[1].Step(Input.Read(1, byLease: false));
+
+        Assert.Equal([ReadStatus.NoLeader], cluster[1].Reads.Select(read => read.Status));
+        Assert.False(cluster[1].Raft.ExpectsChanges);
+    }
+
     /// <summary>After etcd's confchange_v2_replace_leader.</summary>
     [Fact]
     public void All_servers_are_replaced_in_one_change()

@@ -24,8 +24,11 @@ public sealed partial class Raft
     /// </summary>
     internal bool HasLeaderAndData => Leader != NodeId.None && !IsBlank;
 
-    /// <summary>Whether further changes will come. A removed follower still knows its leader, but gets none.</summary>
-    internal bool ExpectsChanges => HasLeaderAndData && (Role == Role.Leader || !IsRemoved);
+    /// <summary>
+    /// Whether further changes will come. A removed follower still knows its leader, but gets none. Nor does a removed
+    /// leader, once it hands over.
+    /// </summary>
+    internal bool ExpectsChanges => HasLeaderAndData && (TakesCommands || !IsRemoved);
 
     /// <summary>
     /// Whether this server has a leader, as monitoring sees it: one that sends it data. A new member has such a leader

@@ -5,7 +5,7 @@ public sealed partial class Raft
 {
     private readonly ReadQueue _reads = new();
     private readonly Lease _lease;
-    private (Term Term, NodeId Leader) _readsUnder;
+    private (Term Term, NodeId Leader, bool IsDeparting) _readsUnder;
     private LogIndex _firstOwnIndex;
     private long _lastAsked;
     private long _askedAt;
@@ -19,12 +19,16 @@ public sealed partial class Raft
     /// <summary>Whether this server leads, and believes that nobody else can be elected at this time.</summary>
     internal bool HoldsLease(long now) => Role == Role.Leader && _lease.IsHeld(Configuration, now);
 
+    /// <summary>The members soon ignore a removed leader, so its reads would wait until it steps down.</summary>
+    private bool IsDepartingLeader => Role == Role.Leader && !ExpectsChanges;
+
     private void OnRead(long number, bool byLease)
     {
         FailReadsOfAnotherLeader();
-        if (Leader == NodeId.None || _reads.Count >= _options.MaxWaitingReads)
+        var lacksLeader = Leader == NodeId.None || IsDepartingLeader;
+        if (lacksLeader || _reads.Count >= _options.MaxWaitingReads)
         {
-            var status = Leader == NodeId.None ? ReadStatus.NoLeader : ReadStatus.Busy;
+            var status = lacksLeader ? ReadStatus.NoLeader : ReadStatus.Busy;
             _effects.Reads.Add(new(number, status, LogIndex.Zero));
             return;
         }
@@ -126,9 +130,9 @@ public sealed partial class Raft
     /// </summary>
     private void FailReadsOfAnotherLeader()
     {
-        if (_readsUnder == (Term, Leader))
+        if (_readsUnder == (Term, Leader, IsDepartingLeader))
             return;
-        _readsUnder = (Term, Leader);
+        _readsUnder = (Term, Leader, IsDepartingLeader);
         while (_reads.TryTake(out var read))
         {
             if (read.From == Id)
