@@ -296,6 +296,7 @@ public sealed class RaftNode : IDisposable
         _stopping.Add(group, stop);
         Rpc.Remove(group);
         replica.Dispose();
+        _outages.Update(group, replica);
         return stop;
     }
 

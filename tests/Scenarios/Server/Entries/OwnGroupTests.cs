@@ -220,7 +220,7 @@ public sealed class OwnGroupTests
         var node = NewNode(rig, 1);
         var states = new List<WeakReference>();
         for (var group = 0; group < 3; group++)
-            states.Add(await StartWeaklyAsync(node, group));
+            states.Add(await StartWeaklyAsync(node, group, Founds(1)));
         await rig.SleepAsync(TimeSpan.FromSeconds(1));
 
         await node.StopGroupAsync(new GroupId(stopped));
@@ -228,6 +228,20 @@ public sealed class OwnGroupTests
         GC.Collect();
 
         Assert.Equal(Enumerable.Range(0, 3).Select(group => group != stopped), states.Select(state => state.IsAlive));
+    });
+
+    [Fact]
+    public void The_state_of_a_group_that_stops_without_a_leader_is_garbage_at_once() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        var state = await StartWeaklyAsync(node, 0, Founds(1, 2, 3));
+        await rig.SleepAsync(TimeSpan.FromSeconds(2));
+
+        await node.StopGroupAsync(GroupId.First);
+        await rig.SleepAsync(TimeSpan.FromSeconds(3));
+        GC.Collect();
+
+        Assert.False(state.IsAlive);
     });
 
     [Fact]
@@ -373,10 +387,10 @@ public sealed class OwnGroupTests
     private static Task<Replica<string?>> StartAsync(RaftNode node, int group, FirstStart firstStart) =>
         node.StartGroupAsync(new GroupId(group), OptionsOf(node, firstStart), new TextTable());
 
-    private static async Task<WeakReference> StartWeaklyAsync(RaftNode node, int group)
+    private static async Task<WeakReference> StartWeaklyAsync(RaftNode node, int group, FirstStart firstStart)
     {
         var state = new TextTable();
-        await node.StartGroupAsync(new GroupId(group), OptionsOf(node, Founds(1)), state);
+        await node.StartGroupAsync(new GroupId(group), OptionsOf(node, firstStart), state);
         return new WeakReference(state);
     }
 
