@@ -58,6 +58,30 @@ public sealed class FullDiskScenarios
         Assert.DoesNotContain(LeaderOf(nodes), new[] { full, distant });
     });
 
+    /// <summary>By its priority, the full member wins each election that the failed successor leaves behind.</summary>
+    [Fact]
+    public void A_leader_with_a_full_disk_does_not_insist_on_a_successor_that_cannot_be_elected() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 5, diskBytes: 100 * StoreBytes);
+        var full = LeaderOf(nodes);
+        var cutOff = nodes.First(node => node != full);
+        Machine[] sound = [.. nodes.Except([full, cutOff])];
+        LeaveFree(cutOff, 200 * StoreBytes);
+        foreach (var node in sound)
+        {
+            SetReplica(node, replica => replica with { Raft = replica.Raft with { ElectionPriority = 8 } });
+            node.Serve();
+            lab.Sleep(2_000);
+            lab.World.Network.Link(node.Host.Index, cutOff.Host.Index).IsUp = false;
+        }
+
+        Assert.Same(full, LeaderOf(nodes));
+        LeaveFree(full, 0);
+        lab.Sleep(10_000);
+
+        Assert.Contains(sound, node => node.Server!.Replica.Raft.Role == Role.Leader);
+    });
+
     [Fact]
     public void A_passing_shortage_on_all_disks_only_delays_a_write() => Run(lab =>
     {

@@ -37,6 +37,9 @@ internal sealed class VoterDisks(
         Log = LogShortage.Full,
     };
 
+    /// <summary>How often this node has chosen each voter as its successor during its present shortage.</summary>
+    private readonly Dictionary<(GroupId Group, NodeId Voter), int> _handOvers = [];
+
     private int _roundsUntilHandOver;
 
     /// <summary>The rounds for which each follower has answered without a report.</summary>
@@ -135,14 +138,17 @@ internal sealed class VoterDisks(
             CountUnreportedRounds();
         CountStalls();
         _roundsUntilHandOver = Math.Max(0, _roundsUntilHandOver - 1);
+        if (own.Shortage == DiskShortage.None)
+            _handOvers.Clear();
         var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
         foreach (var (group, replica) in groups.OrderBy(each => each.Key))
         {
             if (replica.IsStopped || replica.Raft.Role != Role.Leader)
                 continue;
             HelpFollowers(group, replica);
-            if (handsOver && FindSuccessor(replica.Raft) is { } successor)
+            if (handsOver && FindSuccessor(group, replica.Raft) is { } successor)
             {
+                _handOvers[(group, successor)] = HandOversTo(group, successor) + 1;
                 _roundsUntilHandOver = RoundsBetweenHandOvers;
                 _ = replica.TransferAsync(successor);
             }
@@ -288,12 +294,15 @@ internal sealed class VoterDisks(
         }
     }
 
+    private int HandOversTo(GroupId group, NodeId voter) => _handOvers.GetValueOrDefault((group, voter));
+
     /// <summary>Finds the current voter with the most space, if the others can go on without this node.</summary>
     /// <remarks>
     /// One that reports nothing comes last. It may run an older release, which ends on a full disk. One that answers
-    /// late may be too far from the others to keep the leadership.
+    /// late may be too far from the others to keep the leadership. Only this leader's links are known, so the voters
+    /// take turns if the leadership comes back.
     /// </remarks>
-    private NodeId? FindSuccessor(Raft leader)
+    private NodeId? FindSuccessor(GroupId group, Raft leader)
     {
         var leastBytes = account.Balance.UnitBytes;
         var others = leader.Configuration.Voters
@@ -301,8 +310,9 @@ internal sealed class VoterDisks(
             .ToList();
         return others.Count > 0 && IsMajority(leader, others.Contains) ? others.MaxBy(RankOf) : null;
 
-        (bool, bool, bool, long) RankOf(NodeId voter) =>
-            (IsCurrent(voter), ReportOf(voter) is not null, AnswersInTime(voter), ReportOf(voter)?.SurplusBytes ?? 0);
+        (int, bool, bool, bool, long) RankOf(NodeId voter) => (
+            -HandOversTo(group, voter), IsCurrent(voter), ReportOf(voter) is not null, AnswersInTime(voter),
+            ReportOf(voter)?.SurplusBytes ?? 0);
 
         // A leader with a full log takes no deletion either, so any log with room is better.
         bool DoesBetter(NodeId voter) =>
