@@ -30,8 +30,7 @@ internal sealed class GoodClientCheck(EtcdClient client, EtcdClient slowClient, 
     public async Task RunAsync()
     {
         var ledTerms = cluster.Checks.LedTerms;
-        // After a partition, a member may still be connecting to the leader. The client stays with one that can write.
-        await client.RepeatAsync(new DeleteRangeRequest { Key = _key });
+        await FindConnectedMemberAsync();
         if (client.Notes.Settings.Space is { QuotaBytes: > 0 and var quota })
             await UseFullStoreAsync(quota);
         await UseBesideSlowClientAsync();
@@ -40,6 +39,21 @@ internal sealed class GoodClientCheck(EtcdClient client, EtcdClient slowClient, 
         if (_unserved is { } call && cluster.Checks.LedTerms == ledTerms)
             throw new InvariantViolationException(
                 EtcdProperties.Service, $"{call} gets {CallText.Of(new Answer(call.Response, call.Error))}");
+    }
+
+    /// <summary>
+    /// After a partition, a member may still be connecting to the leader. Its writes and its reads use different
+    /// connections, so the client stays with a member that has served both.
+    /// </summary>
+    private async Task FindConnectedMemberAsync()
+    {
+        while (true)
+        {
+            var write = await client.RepeatAsync(new DeleteRangeRequest { Key = _key });
+            var read = await client.RepeatAsync(Get);
+            if (read.Member == write.Member)
+                return;
+        }
     }
 
     private async Task UseFullStoreAsync(int quota)
