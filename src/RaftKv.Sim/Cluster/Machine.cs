@@ -87,6 +87,9 @@ internal sealed class Machine
     /// <summary>When a node last refused to start.</summary>
     public TimeSpan? RefusedAt { get; private set; }
 
+    /// <summary>Until when a node has run with the name of another cluster; the largest time while it does.</summary>
+    public TimeSpan? MisnamedUntil { get; set; }
+
     /// <summary>The time after which a node that has exited starts again.</summary>
     public TimeSpan RestartPause { get; init; } = TimeSpan.FromMilliseconds(200);
 

@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
+using RaftKv.Storage;
 
 namespace RaftKv.Sim.Faults;
 
@@ -50,13 +51,16 @@ internal sealed class TransferFaults(SimWorld world, SimCluster cluster, SeedCon
             {
                 await node.StopAsync();
             }
-            catch (IOException failure) when (InjectedFaultException.HasCaused(failure))
+            catch (IOException failure) when (InjectedFaultException.HasCaused(failure) || IsOfTakenLog(failure))
             {
                 // The process ends all the same, with an error.
             }
 
             World.After(TimeSpan.Zero, stop);
         }
+
+        bool IsOfTakenLog(IOException failure) =>
+            failure.GetBaseException() is LostFileException && victim.LostLogIn == generation;
     }
 
     private void CutOff(SimNode host)

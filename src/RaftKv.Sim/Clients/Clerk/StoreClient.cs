@@ -165,6 +165,10 @@ internal sealed class StoreClient : RepeatingFaults
     private bool MayKnowOnlyMisnamedNode(Job job) => job.Store.IsSharded
         && _cluster.Machines.Any(machine => machine.Refused is not null || machine.RefusedAt >= job.Began);
 
+    /// <summary>A Clerk goes by each server's last answer, so the founders may refuse it one after another.</summary>
+    private bool WereAllMisnamed(Job job) =>
+        _cluster.Machines.Take(_configuration.Nodes).All(machine => machine.MisnamedUntil >= job.Began);
+
     /// <summary>A fault may have the number of one of this client's operations, but values must be unique.</summary>
     private RequestDraws Draws(IDecisions choose, int incident, bool isOfFault = false) =>
         new(choose, _configuration, Mix.Store, $"{_number}{(isOfFault ? '-' : '.')}{incident}");
@@ -269,7 +273,8 @@ internal sealed class StoreClient : RepeatingFaults
             OperationCanceledException => cancellation.IsCancellationRequested,
             ClerkRefusedException when DiskSize.IsRefusal(failure) =>
                 _cluster.Machines.Any(machine => machine.Size.Explains(failure)),
-            ClerkRefusedException when _configuration.Directories is { LosesClusterName: true } => job.AsksOneServer,
+            ClerkRefusedException when _configuration.Directories is { LosesClusterName: true } =>
+                job.AsksOneServer || WereAllMisnamed(job),
             // The operator may start a node with a wrong name.
             ClerkRefusedException => _configuration.Operator is not null
                 && (job.AsksOneServer || _cluster.Current.Nodes.Count == 1 || MayKnowOnlyMisnamedNode(job)),

@@ -54,7 +54,15 @@ internal sealed class SupervisedMember(
         // Clients give up if every server refuses them, so one founder keeps the name.
         var isNameKept = all.Take(configuration.Nodes).Any(founder => !founder.HasForgotten);
         if (_settings.LosesClusterName && directories.HasForgotten && isNameKept)
+        {
             server = server with { ClusterId = "default" };
+            _machine.MisnamedUntil = TimeSpan.MaxValue;
+        }
+        else if (_machine.MisnamedUntil > world.Now)
+        {
+            _machine.MisnamedUntil = world.Now;
+        }
+
         return options with
         {
             Server = server,
