@@ -3,7 +3,6 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
-using RaftKv.Wire;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
