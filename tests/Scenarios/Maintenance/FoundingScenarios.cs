@@ -3,6 +3,7 @@ using RaftKv.Rigs;
 using RaftKv.Sim.Cluster;
 using RaftKv.Startup;
 using RaftKv.Storage;
+using RaftKv.Wire;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
@@ -102,6 +103,35 @@ public sealed class FoundingScenarios
             Assert.Contains("the cluster knows that it has run", refusal?.Message);
             Assert.Equal(Term.Zero, founders[0].Server!.Replica.Raft.Term);
         }
+    });
+
+    /// <summary>A message that has waited for its connection is older than the hello.</summary>
+    [Fact]
+    public void A_new_founder_asks_a_caller_whose_hello_names_an_incarnation_that_its_message_lacks() => Run(lab =>
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
+        foreach (var node in nodes)
+        {
+            GiveFlags(node, nodes);
+            node.Start(0, joins: false, []);
+        }
+
+        lab.Await("the founding", () => nodes[2].Node is not null);
+        Stop(nodes[..2]);
+        var hello = new Hello(ProtocolVersions.Supported, "", new NodeId(1), NodeId.None, nodes[0].Address)
+        {
+            Incarnation = IncarnationStamp.IdFrom(1),
+        };
+        var waits = false;
+
+        nodes[2].Post(server =>
+        {
+            waits = server.Node.Incarnations.MustNotEnter(hello, IncarnationStamp.Proposed(0));
+            return Task.CompletedTask;
+        });
+        lab.Sleep(10);
+
+        Assert.True(waits);
     });
 
     [Fact]

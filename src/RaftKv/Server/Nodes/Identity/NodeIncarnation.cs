@@ -82,8 +82,14 @@ internal sealed class NodeIncarnation(RaftNodeOptions options, NodeIdentity iden
     }
 
     /// <summary>Whether the sender's cluster may know this member with other data, so that it must wait.</summary>
-    public bool MustNotEnter(Hello sender, IncarnationStamp stamp) =>
-        Running?.HasBegunWithoutNode(stamp) == true && !MayEnterLate(sender.From, sender.Address, stamp.Incarnation);
+    public bool MustNotEnter(Hello sender, IncarnationStamp stamp)
+    {
+        // A message that has waited for its connection is older than the hello.
+        if (!stamp.IsBound && sender.Incarnation != 0)
+            stamp = IncarnationStamp.Bound(sender.Incarnation);
+        return Running?.HasBegunWithoutNode(stamp) == true
+            && !MayEnterLate(sender.From, sender.Address, stamp.Incarnation);
+    }
 
     /// <inheritdoc cref="ClusterIncarnation.Judge"/>
     public IncarnationVerdict Judge(GroupId group, in Message message, IncarnationStamp sender)
