@@ -24,6 +24,9 @@ internal sealed class MinorityFaults(
     private const int Rounds = 2;
 
     private readonly List<Machine> _narrow = [];
+
+    /// <summary>The victims that are given the leadership again while they have long links.</summary>
+    private readonly List<Machine> _distantSuccessors = [];
     private bool _hasHit;
 
     /// <summary>The voters that faults hit. A reduction may have left fewer servers than the seed has drawn.</summary>
@@ -35,6 +38,8 @@ internal sealed class MinorityFaults(
     public override void Start()
     {
         steady.Excuse(() => _narrow.Exists(machine => KnownCluster.ServersOf(machine).Any(Leads)), TimeSpan.MaxValue);
+        // The seed orders this transfer. Its election and the end of its term take several of the long round trips.
+        steady.Excuse(() => _distantSuccessors.Exists(TakesOver), limit: Timeout * AvailabilityCheck.LimitInTimeouts);
         // The first call also waits for the founding of the cluster, which may last until the first fault.
         steady.Excuse(() => steady.Served == 0 && !_hasHit, limit: Timeout * (FirstRoundAt + 1));
         for (var round = 0; round < Rounds; round++)
@@ -46,8 +51,14 @@ internal sealed class MinorityFaults(
 
     private static bool Leads(KvServer server) => server.Replica is { IsStopped: false, Raft.Role: Role.Leader };
 
+    private bool TakesOver(Machine victim) => KnownCluster.ServersOf(victim).Any(voter =>
+        Leads(voter) || voter.Replica.Raft is { IsTransfer: true, Role: Role.Candidate }
+        || cluster.Machines.SelectMany(KnownCluster.ServersOf).Any(
+            other => other.Group == voter.Group && other.Replica.Raft.Successor == voter.Replica.Raft.Id));
+
     private void BeginRound(bool isLast)
     {
+        _distantSuccessors.Clear();
         foreach (var victim in Victims)
         {
             Begin(() =>
@@ -91,15 +102,20 @@ internal sealed class MinorityFaults(
             _narrow.Add(victim);
         Later(length, new SickMembers(World, cluster.Hosts, Timeout).Begin(victim, fault, length, Choose));
         if (Swarm.Often(Choose, "leads again"))
-            GiveLeadershipAgain(victim, steady.Served);
+            GiveLeadershipAgain(victim, fault, steady.Served);
     }
 
     /// <summary>Waits until the cluster serves, so that one call does not have to outlast two failovers.</summary>
-    private void GiveLeadershipAgain(Machine victim, int servedBefore) => Later(Timeout / 4, () =>
+    private void GiveLeadershipAgain(Machine victim, Sickness fault, int servedBefore) => Later(Timeout / 4, () =>
     {
-        if (steady.Served > servedBefore + 2 && !steady.IsWaiting)
-            GiveLeadership(victim);
-        else
-            GiveLeadershipAgain(victim, servedBefore);
+        if (steady.Served <= servedBefore + 2 || steady.IsWaiting)
+        {
+            GiveLeadershipAgain(victim, fault, servedBefore);
+            return;
+        }
+
+        if (fault == Sickness.LongLinks)
+            _distantSuccessors.Add(victim);
+        GiveLeadership(victim);
     });
 }

@@ -115,9 +115,11 @@ internal sealed class PassingShortage(
         for (var write = 1; !_hasPassed; write++)
         {
             var began = world.Now;
+            var isExcused = false;
+            world.After(TimeoutsToAnswer * Timeout, () => isExcused = HaveElectionsFilledLog(full));
             var refusal = client.PutShort(write % 2);
             Require(
-                world.Now - began <= TimeoutsToAnswer * Timeout,
+                world.Now - began <= TimeoutsToAnswer * Timeout || isExcused,
                 $"a write has waited for {Seconds.Duration(world.Now - began)}");
             Require(refusal is null || (IsLong && !SparesMajority), $"a write is refused: {refusal}");
             hasWritten |= refusal is null && !_hasPassed;
@@ -128,6 +130,15 @@ internal sealed class PassingShortage(
 
         return hasWritten;
     }
+
+    /// <summary>
+    /// Without a spare voter, lossy links cause elections. Once these have filled a log, a group can elect nobody who
+    /// could refuse a write.
+    /// </summary>
+    private bool HaveElectionsFilledLog(Machine[] full) =>
+        _settings.HasVoterDown && configuration.Faults.Drop != Ratio.Zero
+        && full.Any(machine => machine.Server is { Node.Space.Account.IsLogWaiting: true })
+        && cluster.Groups.Any(group => cluster.ServersOf(group).All(each => each.Replica.Raft.Role != Role.Leader));
 
     private void RequireServiceOfFullStore(Machine[] full)
     {

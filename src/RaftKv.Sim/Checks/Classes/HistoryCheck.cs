@@ -16,7 +16,7 @@ internal sealed class HistoryCheck(long maxBytes, Func<bool> isDiskLimited, Acti
 
     private readonly HashSet<long> _commands = [];
 
-    /// <summary>The number of commands in each snapshot that the server has got from a leader.</summary>
+    /// <summary>The number of commands in each snapshot that the server has got from a leader or a tool.</summary>
     private readonly List<long> _installed = [];
     private LogIndex _lastApplied;
     private bool _hasFailed;
@@ -28,9 +28,13 @@ internal sealed class HistoryCheck(long maxBytes, Func<bool> isDiskLimited, Acti
     /// <param name="lastIndex">The end of the log with which it has started.</param>
     public void Observe(KvStateMachine store, LogIndex snapshot, LogIndex lastIndex)
     {
-        // A repair deletes the damaged log, and leaves the snapshot of another member.
+        // A repair leaves the snapshot of another member, and a recovery writes one. The log begins again after it.
         if (snapshot > _lastApplied)
+        {
             _commands.Clear();
+            _installed.Add(store.State.Class.Commands);
+        }
+
         // A follower applies committed entries before its own flush, so its exit may have lost them.
         _lastApplied = LogIndex.Min(_lastApplied, lastIndex);
         store.Applied += (index, _, _) =>
