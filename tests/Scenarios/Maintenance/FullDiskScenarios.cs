@@ -3,6 +3,7 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
+using RaftKv.Wire;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
@@ -251,6 +252,27 @@ public sealed class FullDiskScenarios
         lab.Sleep(500);
 
         var guard = new DiskGuard(leader.Server!.Replica, leader.Server.StateMachine, leader.Server.Node.Space);
+        Assert.Equal(DiskAnswer.RefuseAtOnce, guard.Judge(KvRequest.Put("new", _value), _value.Length)?.Answer);
+    });
+
+    [Fact]
+    public void An_alarm_does_not_make_a_passing_shortage_final_for_a_client_that_deletes() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 1, diskBytes: 100 * StoreBytes);
+        nodes[0].Post(server => server.RaiseAsync(KvAlarmKind.NoSpace, new NodeId(1)));
+        var server = nodes[0].Server!;
+        LeaveFree(nodes[0], -2 * StoreBytes);
+        lab.Begin(nodes, async clerk =>
+        {
+            while (!server.Node.Space.Own.IsLogFull)
+                await clerk.DeleteAsync(new string('k', 200));
+        });
+        lab.Await("a full log", () => server.Node.Space.Own.IsLogFull);
+        Assert.NotEqual(DiskShortage.Lasting, server.Node.Space.Own.Shortage);
+
+        var guard = new DiskGuard(server.Replica, server.StateMachine, server.Node.Space);
+
+        Assert.Null(guard.Judge(KvRequest.OpenSession, bytes: 0));
         Assert.Equal(DiskAnswer.RefuseAtOnce, guard.Judge(KvRequest.Put("new", _value), _value.Length)?.Answer);
     });
 

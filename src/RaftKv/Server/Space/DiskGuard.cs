@@ -45,12 +45,11 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, NodeSp
         var needsSpace = bytes > 0 || verdict.Log != LogShortage.None || replica.Disk.Wait is not null;
         var waitsForCut = needsSpace && CallsForCut(verdict);
         _hasWriteForCut |= waitsForCut;
-        var isFinal = (verdict.Shortage == DiskShortage.Lasting && !waitsForCut && _roundsOfCutLeft == 0)
-            || machine.Alarms.Has(KvAlarmKind.NoSpace);
+        var isFinal = verdict.Shortage == DiskShortage.Lasting && !waitsForCut && _roundsOfCutLeft == 0;
         if (bytes > 0)
         {
             var refusal = verdict.CanLogRefusal ? DiskAnswer.RefuseInLog : DiskAnswer.RefuseAtOnce;
-            return (isFinal ? refusal : DiskAnswer.Wait, verdict.Member);
+            return (isFinal || machine.Alarms.Has(KvAlarmKind.NoSpace) ? refusal : DiskAnswer.Wait, verdict.Member);
         }
 
         // The first write of a client waits for its session, and would never learn why.
