@@ -102,10 +102,17 @@ internal sealed class ClerkWorkload : IWorkload
     public void StartSteadyClient(AvailabilityCheck check)
     {
         var plain = new PlainOperations(_cluster, _configuration);
-        AddGuest("steady", SteadyClient, GroupId.First).Run(job => check.RunAsync(
+        var steady = AddGuest("steady", SteadyClient, GroupId.First);
+        // A power loss closes no connection. If that member returns and leads, two attempts may use the dead one.
+        check.Excuse(
+            () => steady.Host.Connections.Any(each => each.IsHalfOpen && each.RemoteHost == LeadingHost()),
+            limit: 2 * _configuration.Workload.AttemptTimeout);
+        steady.Run(job => check.RunAsync(
             job.Client.Platform.Time,
             write: () => IsServedAsync(plain.PutAsync(job)),
             read: () => IsServedAsync(plain.ReadAsync(job, ReadOptions.Default))));
+
+        int? LeadingHost() => _cluster.Current.LeaderOf(0)?.Machine.Host.Index;
     }
 
     public void Stop()
