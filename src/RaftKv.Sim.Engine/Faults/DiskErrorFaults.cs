@@ -9,11 +9,16 @@ namespace RaftKv.Sim.Faults;
 internal sealed class DiskErrorFaults(SimWorld world, IReadOnlyList<SimNode> servers, FaultSettings settings)
     : RepeatingFaults(world, settings.DiskErrorEvery, Lanes.DiskErrors)
 {
+    private readonly Dictionary<int, TimeSpan> _filledAt = [];
+
     /// <summary>The mean time after which a disk works again by itself; zero: never.</summary>
     public TimeSpan RepairAfter { get; init; }
 
     /// <summary>The time after which another program gives the space of a full disk back; zero: never.</summary>
     public TimeSpan FullFor { get; init; }
+
+    /// <summary>When a disk was last filled so soon again that its node may see one long shortage.</summary>
+    public TimeSpan? RefilledAt { get; private set; }
 
     protected override void Strike()
     {
@@ -44,6 +49,9 @@ internal sealed class DiskErrorFaults(SimWorld world, IReadOnlyList<SimNode> ser
             default:
                 volume.Faults.CapacityBytes = volume.UsedBytes + Choose.Choose("free bytes", 20_000);
                 Tell(victim, "its disk is nearly full");
+                if (_filledAt.TryGetValue(victim, out var before) && World.Now - before < 1.5 * FullFor)
+                    RefilledAt = World.Now;
+                _filledAt[victim] = World.Now;
                 if (FullFor > TimeSpan.Zero)
                     Later(FullFor, () => volume.Faults.CapacityBytes = long.MaxValue);
                 break;

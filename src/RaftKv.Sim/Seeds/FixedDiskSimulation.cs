@@ -36,6 +36,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     private readonly SimWorld _world = run.World;
     private readonly FixedDiskSettings _settings = configuration.FixedDisks!;
     private readonly ManualsDisks _disks = new(configuration);
+    private DiskErrorFaults? _diskErrors;
     private int _writes;
     private bool _haveFaultsEnded;
     private bool _hasSettled;
@@ -106,10 +107,11 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
     /// <summary>Puts a key and the next one. The store may refuse them only if the manual says so.</summary>
     private KvRefusal? Put(FillingClient client, int key)
     {
+        var begunAt = _world.Now;
         var refusal = client.Put(key, key + 1);
         var keys = client.Keys.Count;
         // While a fault keeps another voter away, the majority needs the small disk.
-        var mayBeFull = _disks.MayBeFullWith(keys, isSmallestNeeded: !_hasSettled);
+        var mayBeFull = _disks.MayBeFullWith(keys, isSmallestNeeded: !_hasSettled) || MeetsLongShortage(begunAt);
         Require(
             refusal is null || (refusal.Reason == KvReason.StoreFull && mayBeFull),
             $"with {keys} keys on disks of {_disks.BytesOfMajority} bytes, a write is refused: {refusal}");
@@ -119,6 +121,9 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         _world.Sleep(configuration.ElectionTimeout / 12);
         return refusal;
     }
+
+    /// <summary>Two short shortages in a row are a lasting one, whose end takes as long again to be reported.</summary>
+    private bool MeetsLongShortage(TimeSpan begunAt) => begunAt < _diskErrors?.RefilledAt + (2 * _diskErrors?.FullFor);
 
     private KvRefusal Overfill(FillingClient client)
     {
@@ -194,7 +199,7 @@ internal sealed class FixedDiskSimulation(ScenarioRun run, SeedConfiguration con
         yield return new CrashFaults(_world, hosts, configuration.Faults);
         yield return new PartitionFaults(_world, hosts, configuration.Faults);
         yield return new PauseFaults(_world, hosts, configuration.Faults);
-        yield return SeedFaults.DiskErrors(_world, Cluster, configuration);
+        yield return _diskErrors = SeedFaults.DiskErrors(_world, Cluster, configuration);
         yield return new SlowLinkFaults(_world, Cluster, configuration);
         yield return new TransferFaults(_world, Cluster, configuration);
         yield return new BackupRequests(_world, Cluster, configuration);
