@@ -35,7 +35,7 @@ internal sealed class LargeStore(
 
     /// <summary>Whether a Clerk may write the values, and they are much larger than everything else.</summary>
     public bool IsPossible => Members.All(member => ServerOn(member) is { } server && TakesValues(server))
-        && Members.Any(CanSpare) && !cluster.HasRefusedMember();
+        && Members.Any(CanSpare) && !cluster.HasRefusedMember() && !MayClassFillHeap;
 
     public KnownGroup Group => cluster.Current.Groups[cluster.Current.Stores.First()];
 
@@ -55,6 +55,9 @@ internal sealed class LargeStore(
 
     /// <summary>The number of writes so far.</summary>
     public int Writes { get; private set; }
+
+    /// <summary>A restart measures the class again, and may then leave no memory for keys.</summary>
+    private bool MayClassFillHeap => configuration.Class is { RoomBytes: > 0 };
 
     public static void Restart(Machine machine)
     {

@@ -121,6 +121,9 @@ internal sealed class ClerkWorkload : IWorkload
         _exchanges?.Stop();
         _ruleBreaker?.IsStopping = true;
         _clients.ForEach(client => client.Stop());
+        // A removed server may be unable to check permissions. Then it tells no client who the members are.
+        if (_users is not null)
+            _clients.ForEach(client => client.ReplaceRemovedEndpoints());
     }
 
     /// <summary>Gives each client a new Clerk, with the present addresses.</summary>

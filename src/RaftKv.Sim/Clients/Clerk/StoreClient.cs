@@ -107,6 +107,16 @@ internal sealed class StoreClient : RepeatingFaults
         await CloseAsync(job);
     }
 
+    /// <summary>Gives the Clerk the new addresses if all its endpoints have left, as an operator would.</summary>
+    public void ReplaceRemovedEndpoints()
+    {
+        if (Group != GroupId.First || _configuration.HasFixedMembers() || _connections is not [.., var connection])
+            return;
+        var members = _cluster.Current.Groups[0].Members?.Members.Select(member => member.Address);
+        if (members?.Intersect(connection.Options.Endpoints).Any() == false)
+            _host.Post(() => connection.Clerk.TryServers(Servers));
+    }
+
     /// <summary>Creates a further Clerk for one operation, which must close it.</summary>
     public Connection ConnectTo(string server, TimeSpan timeout)
     {

@@ -33,6 +33,7 @@ internal sealed class Census
 
         // They have a fixed limit, or their items expire.
         "StateHashes", "TokenUses", "AcceptedConnections._all", "WaitingWatches._deadlines", "SnapshotWriter",
+        "CallProgress._steps",
 
         // They have an item for each method.
         "EtcdServices._byPath", "MethodGate._passed",

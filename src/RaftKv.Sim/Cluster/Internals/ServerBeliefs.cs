@@ -88,7 +88,8 @@ internal sealed class ServerBeliefs
     {
         var files = _machine.Files;
         var name = files.Names.Last(each => SegmentHeader.TryParseName(each, out _));
-        if (!files.IsDurable(name))
+        // A write that fails during the start may leave a part, but then nothing more is written.
+        if (!files.IsDurable(name) || _machine.IsExiting)
             return;
         var bytes = files.Read(name);
         var end = DataFiles.LastBatchIn(name, bytes).End;
