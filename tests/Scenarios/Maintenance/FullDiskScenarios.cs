@@ -58,6 +58,25 @@ public sealed class FullDiskScenarios
         Assert.DoesNotContain(LeaderOf(nodes), new[] { full, distant });
     });
 
+    [Fact]
+    public void A_leader_with_a_full_disk_chooses_a_successor_again_that_has_led() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var full = LeaderOf(nodes);
+        var roomiest = nodes.First(node => node != full);
+        LeaveFree(roomiest, 200 * StoreBytes);
+        lab.Sleep(2_000);
+        LeaveFree(full, StoreBytes / 2);
+        lab.Sleep(5_000);
+        Assert.Same(roomiest, LeaderOf(nodes));
+
+        roomiest.Post(server => server.Replica.TransferAsync(full.Member.Id));
+        lab.Await("the full member leads again", () => full.Server!.Replica.Raft.Role == Role.Leader);
+        lab.Sleep(10_000);
+
+        Assert.Same(roomiest, LeaderOf(nodes));
+    });
+
     /// <summary>By its priority, the full member wins each election that the failed successor leaves behind.</summary>
     [Fact]
     public void A_leader_with_a_full_disk_does_not_insist_on_a_successor_that_cannot_be_elected() => Run(lab =>
@@ -274,6 +293,19 @@ public sealed class FullDiskScenarios
 
         Assert.Null(guard.Judge(KvRequest.OpenSession, bytes: 0));
         Assert.Equal(DiskAnswer.RefuseAtOnce, guard.Judge(KvRequest.Put("new", _value), _value.Length)?.Answer);
+    });
+
+    [Fact]
+    public void A_new_client_learns_of_the_full_disks_if_the_voter_with_space_stays_down() => Run(lab =>
+    {
+        var (leader, needed) = ShortLeaderBesideFullLog(lab);
+        lab.Sleep(6_000);
+        needed.Stop();
+        lab.Sleep((int)leader.Server!.Replica.Raft.Options.ElectionTimeout.TotalMilliseconds * 3 / 2);
+
+        var refusal = Assert.Throws<KvRejectedException>(() => Put(lab, [leader]));
+
+        Assert.Contains("the disk of node", refusal.Message);
     });
 
     [Fact]

@@ -54,9 +54,12 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, NodeSp
 
         // The first write of a client waits for its session, and would never learn why.
         var opensSession = request.Operation == KvOperation.OpenSession && !IsClass;
-        return opensSession && isFinal && verdict.Log == LogShortage.Full
-            ? (DiskAnswer.RefuseAtOnce, verdict.Member)
-            : null;
+        if (!opensSession || !isFinal)
+            return null;
+        if (verdict.Log == LogShortage.Full)
+            return (DiskAnswer.RefuseAtOnce, verdict.Member);
+        // The retries of an entry in the log are not judged again, so it stays out until the absent voter returns.
+        return verdict.CanCommit ? null : (DiskAnswer.Wait, verdict.Member);
     }
 
     /// <summary>Counts a write from its proposal on.</summary>

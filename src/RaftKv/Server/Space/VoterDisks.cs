@@ -37,7 +37,7 @@ internal sealed class VoterDisks(
         Log = LogShortage.Full,
     };
 
-    /// <summary>How often this node has chosen each voter as its successor during its present shortage.</summary>
+    /// <summary>How often this node has handed over to each voter in vain during its present shortage.</summary>
     private readonly Dictionary<(GroupId Group, NodeId Voter), int> _handOvers = [];
 
     private int _roundsUntilHandOver;
@@ -143,6 +143,7 @@ internal sealed class VoterDisks(
         var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
         foreach (var (group, replica) in groups.OrderBy(each => each.Key))
         {
+            _handOvers.Remove((group, replica.Raft.Leader));
             if (replica.IsStopped || replica.Raft.Role != Role.Leader)
                 continue;
             HelpFollowers(group, replica);
@@ -192,9 +193,10 @@ internal sealed class VoterDisks(
         // A voter that may soon come back still stores no refusal now.
         var canLogRefusal = log == LogShortage.None
             && IsMajority(leader, voter => IsPresent(leader, voter) && disks[voter].Log == LogShortage.None);
+        var canCommit = IsMajority(leader, voter => IsPresent(leader, voter) && disks[voter].Log != LogShortage.Full);
         return new DiskVerdict(
             nodeOf(shortest), (DiskShortage)OfMajority(voter => (long)disks[voter].Shortage),
-            OfMajority(voter => disks[voter].LackingBytes), log, canLogRefusal);
+            OfMajority(voter => disks[voter].LackingBytes), log, canLogRefusal, canCommit);
 
         long OfMajority(Func<NodeId, long> lackOf) => -leader.Configuration.Reached(voter => -lackOf(voter));
     }
@@ -300,7 +302,7 @@ internal sealed class VoterDisks(
     /// <remarks>
     /// One that reports nothing comes last. It may run an older release, which ends on a full disk. One that answers
     /// late may be too far from the others to keep the leadership. Only this leader's links are known, so the voters
-    /// take turns if the leadership comes back.
+    /// take turns if a successor is not elected.
     /// </remarks>
     private NodeId? FindSuccessor(GroupId group, Raft leader)
     {
@@ -334,5 +336,7 @@ internal sealed class VoterDisks(
 /// <param name="LackingBytes">By how much the states must shrink, so that a majority gets space.</param>
 /// <param name="Log">The shortage of the logs that no majority escapes.</param>
 /// <param name="CanLogRefusal">Whether a majority answers now, and has room in its logs for a refusal.</param>
+/// <param name="CanCommit">Whether a majority answers now, and has logs that are not full.</param>
 internal readonly record struct DiskVerdict(
-    NodeId Member, DiskShortage Shortage, long LackingBytes, LogShortage Log, bool CanLogRefusal = false);
+    NodeId Member, DiskShortage Shortage, long LackingBytes, LogShortage Log, bool CanLogRefusal = false,
+    bool CanCommit = false);
