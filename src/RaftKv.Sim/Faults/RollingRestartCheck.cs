@@ -78,7 +78,8 @@ internal sealed class RollingRestartCheck(SimWorld world, SimCluster cluster, La
 
     private void RequireCatchUp(Machine machine)
     {
-        machine.Host.Start();
+        // An earlier fault may still have owed the machine a start.
+        machine.Host.StartIfDown();
         world.Await($"the start of {machine.Address}", () => store.ServerOn(machine) is not null);
         var replica = store.ServerOn(machine)!.Replica;
         var isBehindLog = replica.Raft.LastIndex < store.Leader?.Replica.Raft.Log.BaseIndex;

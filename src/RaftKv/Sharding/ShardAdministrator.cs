@@ -335,11 +335,18 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
     }
 
     /// <summary>Takes nodes that have given their shards away out of the map.</summary>
-    private async Task<ShardMap> ForgetAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken)
+    internal async Task<ShardMap> ForgetAsync(IReadOnlyList<int> nodes, CancellationToken cancellationToken)
     {
-        await WriteAsync(map => Task.FromResult(map with { Nodes = [.. map.Nodes.Where(Stays)] }), cancellationToken);
+        await WriteAsync(WithoutNodesAsync, cancellationToken);
         // That map moves no shard, so a refusal can only concern another administrator.
         return await WaitAsync(cancellationToken);
+
+        // Another administrator may have changed the map, and no other node could find a shard on a forgotten one.
+        async Task<ShardMap> WithoutNodesAsync(ShardMap map)
+        {
+            await WaitAsync(cancellationToken);
+            return map with { Nodes = [.. map.Nodes.Where(Stays)] };
+        }
 
         bool Stays(ShardNode node) => !node.IsLeaving || !nodes.Contains(node.Id);
     }

@@ -108,6 +108,24 @@ public sealed class InternalKeyScenarios
         lab.CheckAll(nodes, "kept");
     });
 
+    /// <summary>Its node may have forgotten the rules by which a value of the users is valid.</summary>
+    [Fact]
+    public void A_leader_that_has_stopped_judges_no_write() => Run(lab =>
+    {
+        var node = lab.Found(1)[0];
+        lab.PutAll([node], "kept");
+        KvReply? reply = null;
+
+        node.Post(async server =>
+        {
+            server.Replica.Dispose();
+            reply = await server.ExecuteAsync(new(KvRequest.Put(_key, _hello), new(1), new(1), new(1)));
+        });
+        lab.Await("the reply", () => reply is not null);
+
+        Assert.Equal(KvStatus.NotLeader, reply!.Status);
+    });
+
     private static UserStore UsersOf(Machine node) => ((ClerkAccess)node.Server!.Node.Access!).Rules.Current!;
 
     private static async Task<byte[]> AddUserAsync(Clerk clerk)

@@ -113,6 +113,20 @@ public sealed class LostNodeTests
         Assert.Equal(after.Version, store.Read().Version);
     });
 
+    /// <summary>The last step of an earlier leave may meet the map of a later one, whose shards still move.</summary>
+    [Fact]
+    public void A_node_stays_in_the_map_while_it_has_a_shard() => Run(lab =>
+    {
+        var store = new GrownStore(lab, shards: 2).GrowTo(4).Place([4]);
+        store[4].Stop();
+        Assert.Throws<ClerkUnavailableException>(() => store.Run(shards => shards.LeaveAsync([4]), force: true));
+        Assert.True(store.Read().Nodes[^1].IsLeaving);
+
+        Assert.Throws<ClerkUnavailableException>(() => store.Run(shards => shards.ForgetAsync([4], default)));
+
+        Assert.Equal([1, 2, 3, 4], store.Read().Nodes.Select(node => node.Id));
+    });
+
     [Fact]
     public void A_command_names_the_node_for_which_it_waits() => Run(lab =>
     {

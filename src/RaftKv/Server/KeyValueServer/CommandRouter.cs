@@ -60,8 +60,9 @@ internal sealed class CommandRouter(
         // The checks of a command need the state.
         if (replica.State.IsDropped)
             return new(new KvReply(KvStatus.Busy, "the new leader still restores a snapshot"));
+        // A stopped leader may have lost its users, and so refuse what its successor accepts.
         if (check.ProblemOf(command) is { } problem)
-            return new(new KvReply(problem.ToResult()));
+            return new(replica.IsStopped ? referral.To(NodeId.None) : new KvReply(problem.ToResult()));
         // History begins before the first write, if possible, so that the revisions of a new cluster are predictable.
         maintenance.BeginHistory();
         var decision = upgrades.Fit(command);

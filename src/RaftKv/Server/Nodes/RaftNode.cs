@@ -302,7 +302,8 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>
     /// Stops a group and deletes its data from this node. Do this on a node that is no longer a member of the group, or
-    /// on all nodes if nobody needs the group any more. A member that forgets its votes could vote twice.
+    /// on all nodes if nobody needs the group any more. A member that forgets its votes could vote twice. Restart the
+    /// nodes before you found a new group with the same number, because it would accept late messages of the old one.
     /// </summary>
     /// <exception cref="IOException">The disk fails. Then the node must stop.</exception>
     public async Task DeleteGroupAsync(GroupId group)
