@@ -249,12 +249,19 @@ internal sealed class Machine
     /// <summary>Lets the node stop as after SIGTERM, and ends the process.</summary>
     public void StopInOrder()
     {
-        Post(_ =>
+        Post(async _ =>
         {
             // A stopping node need not exit after an error of its disk, and nobody starts it again after a crash.
             _service = null;
             Services?.Dispose();
-            return Node!.StopAsync();
+            try
+            {
+                await Node!.StopAsync();
+            }
+            catch (IOException failure) when (failure.InnerException is InjectedFaultException)
+            {
+                // The process ends with that error.
+            }
         });
         Stop();
     }

@@ -134,6 +134,34 @@ public sealed class FoundingScenarios
         Assert.True(waits);
     });
 
+    /// <summary>The caller may have lost its own directory before the question arrives.</summary>
+    [Fact]
+    public void A_new_founder_takes_no_answer_about_an_incarnation_from_a_server_without_it() => Run(lab =>
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, 7).Select(lab.NewMachine)];
+        foreach (var node in nodes)
+        {
+            GiveFlags(node, nodes);
+            node.Start(0, joins: false, []);
+        }
+
+        lab.Await("two founders", () => nodes.Count(node => node.Node is not null) >= 2);
+        Machine[] founders = [.. nodes.Where(node => node.Node is not null).Take(2)];
+        Stop(nodes.Except(founders));
+        var caller = founders[0].Server!.Node.Options;
+        var hello = new Hello(ProtocolVersions.Supported, "", caller.Id, NodeId.None, caller.Address);
+        var stamp = IncarnationStamp.Bound(IncarnationStamp.IdFrom(1));
+        var waits = false;
+
+        for (var message = 0; message < 2; message++)
+        {
+            founders[1].Post(server => Task.FromResult(waits = server.Node.Incarnations.MustNotEnter(hello, stamp)));
+            lab.Sleep(2_000);
+        }
+
+        Assert.True(waits);
+    });
+
     [Fact]
     public void A_founder_that_the_leader_reaches_late_is_not_taken_for_one_that_has_run() => Run(lab =>
     {

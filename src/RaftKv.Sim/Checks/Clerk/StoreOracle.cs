@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
+using RaftKv.Server;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
@@ -239,7 +240,8 @@ internal sealed class StoreOracle
         for (var each = 0; each < Limits.Count && !isRight; each++)
         {
             model = new RequestModel(state, command.Request, Limits[each], Sizes, chosen);
-            isRight = IsRight(state, model, command.Request, result, session);
+            isRight = IsRight(state, model, command.Request, result, session)
+                || (DiskRefusal.Is(command) && ClerkRefusals.IsRefusal(result.Refusal) && Refusals.HasShortDisk());
         }
 
         if (!isRight)

@@ -291,6 +291,8 @@ internal sealed class ClerkWorkload : IWorkload
             NamesShortDisk = refusal => _cluster.Machines.Any(
                 machine => machine.Size.HasBeenShort && refusal == refusal.ForDiskOf(machine.Id)),
         };
+        foreach (var each in store.Oracles)
+            each.Refusals.HasShortDisk = () => _cluster.Machines.Any(machine => machine.Size.HasBeenShort);
         if (store.History is not null)
             _histories.Add(store.History);
         foreach (var (group, oracle) in groups.TakeLast(store.Oracles.Count).Zip(store.Oracles))

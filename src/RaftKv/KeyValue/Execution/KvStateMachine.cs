@@ -287,7 +287,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         var changes = new List<KvEvent>();
         do
             reader.Read(changes, _options.Limits.MaxScanBytes);
-        while (reader.IsWithinRevision);
+        while (reader.IsWithinRevision || (reader.Next == revision && revision <= Revision));
         return KvResult.Applied(Revision) with { Events = new KvEvents(changes, reader.Next - 1) };
     }
 

@@ -45,7 +45,9 @@ internal sealed class LateFounder(RaftNode node, IReplica replica, KvServerOptio
         while (IsUndecided)
         {
             var answers = await calls.AskAsync(addresses, node.Founding, incarnation);
-            var status = answers.Select(answer => answer.Status).FirstOrDefault(each => each?.Id == sender);
+            // The sender may have lost its own directory since its message, and then knows nothing about that cluster.
+            var status = answers.Select(answer => answer.Status)
+                .FirstOrDefault(each => each?.Id == sender && each.Incarnation == incarnation);
             if (!IsUndecided)
                 return;
             var hasRun = MemberProfile.Of(status?.Configuration.Find(Raft.Id)) is { HasRun: true };
