@@ -40,12 +40,14 @@ internal sealed class HealthWatch
         var hasVote = voters.Length > 0 || KnownCluster.ServersOf(machine).Any(Votes);
         if (needsVote && report.IsHealthy && !hasVote && machine.Server is not null)
             throw Promise.Health.Broken($"{machine.Address} is ready as a voter, but has no vote");
+        // A node remembers its answer by its own clock, which may run at half speed.
+        var oldest = asked - (HealthCheck.Timeout * (_site.Configuration.Faults.ClockFaults ? 2 : 1));
         foreach (var server in voters.Where(server => report.IsHealthy && Votes(server) && !server.Replica.IsStopped))
         {
             if (HasLeftController(server))
                 continue;
             var next = server.Replica.Applied.Next;
-            if (cluster.Groups[server.Group.Value].AppliedAt(next) is { } at && at < asked - HealthCheck.Timeout)
+            if (cluster.Groups[server.Group.Value].AppliedAt(next) is { } at && at < oldest)
             {
                 throw Promise.Health.Broken(
                     $"{machine.Address} is ready, but lacks entry {next} of {server.Group}, which was committed "

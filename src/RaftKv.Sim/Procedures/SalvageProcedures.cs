@@ -25,6 +25,8 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
             return false;
         var etcd = site.Clients as EtcdWorkload;
         var judged = etcd is null ? null : Succession.EndHistory(etcd, backups);
+        // A fault may have restarted the node meanwhile.
+        raft = node.Server?.Replica.Raft ?? raft;
         var (aloneSince, snapshot) = (raft.ConfigurationIndex, raft.Snapshot);
         Succession.StopAll(site, backups);
         var intact = node.Directory;

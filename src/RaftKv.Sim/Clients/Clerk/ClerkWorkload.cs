@@ -103,10 +103,10 @@ internal sealed class ClerkWorkload : IWorkload
     {
         var plain = new PlainOperations(_cluster, _configuration);
         var steady = AddGuest("steady", SteadyClient, GroupId.First);
-        // A power loss closes no connection. If that member returns and leads, two attempts may use the dead one.
+        // A power loss closes no connection. If that member returns and leads, a Clerk waits until TCP gives up.
         check.Excuse(
             () => steady.Host.Connections.Any(each => each.IsHalfOpen && each.RemoteHost == LeadingHost()),
-            limit: 2 * _configuration.Workload.AttemptTimeout);
+            limit: _world.Network.Options.SilenceMost);
         steady.Run(job => check.RunAsync(
             job.Client.Platform.Time,
             write: () => IsServedAsync(plain.PutAsync(job)),
