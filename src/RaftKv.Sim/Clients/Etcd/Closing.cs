@@ -7,10 +7,10 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// <summary>Ends what the other clients have left when the faults are over: locks, leases and watches.</summary>
 internal sealed class Closing(EtcdClient client, ScenarioRun run)
 {
-    /// <summary>The time in which a leader ends a lease that is due.</summary>
-    private static readonly TimeSpan _lateness = TimeSpan.FromSeconds(1);
-
     private readonly Notes _notes = client.Notes;
+
+    /// <summary>The time in which a leader ends a lease that is due. It looks thrice in an election timeout.</summary>
+    private readonly TimeSpan _lateness = TimeSpan.FromSeconds(Math.Max(1, client.ElectionTimeout.TotalSeconds));
 
     private bool AreCallsGoingOn => _notes.Running(Activity.Caller) + _notes.Running(Activity.Renewals)
         + _notes.Running(Activity.Lock) + _notes.Running(Activity.Snapshot) > 0 || _notes.Members.HasAbandonedCalls;

@@ -130,7 +130,9 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
 
         if (machine.Server?.Node is not { } node || node.Find(group) is not { IsStopped: false })
             return;
-        var namesNodes = node.Founding != 0 || reply.Result.Refusal?.Reason == KvReason.Sharded;
+        // A network that loses single messages of a connection may have brought this node a map without its welcome.
+        var wasTold = world.Network.Options.Mode != DeliveryMode.Adversarial || node.Rpc.NamedCluster.Founding != 0;
+        var namesNodes = node.Founding != 0 || (reply.Result.Refusal?.Reason == KvReason.Sharded && wasTold);
         if (namesNodes && AsksForFounding(_hello!) && _told.Founding == 0)
             Fail($"answers {remote} before it has told the fingerprint of its cluster");
         if (reply.Status is KvStatus.Rejected or KvStatus.Busy && string.IsNullOrEmpty(reply.Detail))
