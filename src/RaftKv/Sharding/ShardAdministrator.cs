@@ -344,7 +344,13 @@ public sealed class ShardAdministrator(Clerk clerk) : IAsyncDisposable
         // Another administrator may have changed the map, and no other node could find a shard on a forgotten one.
         async Task<ShardMap> WithoutNodesAsync(ShardMap map)
         {
-            await WaitAsync(cancellationToken);
+            for (var shard = 1; shard <= map.Shards.Count; shard++)
+            {
+                var members = await GetMembersAsync(map, shard, cancellationToken);
+                if (members.Members.Any(member => nodes.Contains(ReplicaId.NodeOf(member.Id).Value)))
+                    await WaitAsync(cancellationToken);
+            }
+
             return map with { Nodes = [.. map.Nodes.Where(Stays)] };
         }
 
