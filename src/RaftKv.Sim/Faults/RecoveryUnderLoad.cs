@@ -25,6 +25,13 @@ internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, Seed
 
     private readonly HashSet<NodeId> _recovered = [];
 
+    /// <summary>
+    /// A tight server's log is full after each entry. It drops the next one while it saves a snapshot, and the leader
+    /// learns of that by its next heartbeat.
+    /// </summary>
+    private TimeSpan TimeToResend =>
+        configuration.Operations is { HasTightServers: true } ? configuration.Raft.HeartbeatInterval : TimeSpan.Zero;
+
     /// <summary>Makes a follower need a snapshot. After the faults alone, most get theirs before the load.</summary>
     public void LeaveFollowerBehind()
     {
@@ -42,7 +49,7 @@ internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, Seed
     {
         var limit = patience * Headroom / (Headroom - 1);
         var duties = cluster.Groups.Select(group => new RoutineDuties(cluster, group)).ToList();
-        RequireCatchUp((configuration.ElectionTimeout / 8) + (timeOfEntry * Headroom), limit);
+        RequireCatchUp((configuration.ElectionTimeout / 8) + ((timeOfEntry + TimeToResend) * Headroom), limit);
         // A shorter pause saves heartbeats, and no member lags any more.
         var pause = (configuration.ElectionTimeout / 32) + (timeOfEntry * Headroom);
         RequireDuties(duties, pause, limit + (pause * RoutineDuties.MostEntries));
