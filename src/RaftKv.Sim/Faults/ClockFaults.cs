@@ -13,6 +13,9 @@ internal sealed class ClockFaults(SimWorld world, SimCluster cluster, SeedConfig
     : RepeatingFaults(
         world, configuration.Faults.ClockFaults ? TimeSpan.FromSeconds(1) : TimeSpan.Zero, Lanes.ClockFaults)
 {
+    /// <summary>How many times as long a wait can take by the slowest clock.</summary>
+    public const int MostSlowdown = 2;
+
     public override void Start()
     {
         base.Start();

@@ -31,7 +31,7 @@ internal sealed class HealthWatch
     /// <summary>Whether nobody but the operator asks for health. A node remembers its answer for a second.</summary>
     public bool IsQuiet { get; set; }
 
-    /// <summary>Asks a node of the cluster. If it is ready, it must have all that was committed a second ago.</summary>
+    /// <summary>Asks a node. If it is ready, it must have all that was committed when it last looked.</summary>
     public async Task<HealthReport> ProbeAsync(Machine machine, bool needsVote = false)
     {
         var (cluster, asked) = (_site.Cluster, _site.World.Now);
@@ -40,8 +40,9 @@ internal sealed class HealthWatch
         var hasVote = voters.Length > 0 || KnownCluster.ServersOf(machine).Any(Votes);
         if (needsVote && report.IsHealthy && !hasVote && machine.Server is not null)
             throw Promise.Health.Broken($"{machine.Address} is ready as a voter, but has no vote");
-        // A node remembers its answer by its own clock, which may run at half speed.
-        var oldest = asked - (HealthCheck.Timeout * (_site.Configuration.Faults.ClockFaults ? 2 : 1));
+        // A node remembers its answer by its own clock.
+        var slowdown = _site.Configuration.Faults.ClockFaults ? ClockFaults.MostSlowdown : 1;
+        var oldest = asked - (HealthCheck.Timeout * slowdown);
         foreach (var server in voters.Where(server => report.IsHealthy && Votes(server) && !server.Replica.IsStopped))
         {
             if (HasLeftController(server))

@@ -14,11 +14,14 @@ internal sealed class CheckedStore
     /// <param name="world">The world.</param>
     /// <param name="configuration">The settings of the seed.</param>
     /// <param name="shards">The number of shards; 0: the store has none.</param>
-    public CheckedStore(SimWorld world, SeedConfiguration configuration, int shards = 0)
+    /// <param name="shortDisks">The nodes whose disks the seed has limited. It is read again at each refusal.</param>
+    public CheckedStore(
+        SimWorld world, SeedConfiguration configuration, int shards = 0, IEnumerable<int>? shortDisks = null)
     {
         (_world, IsSharded) = (world, shards > 0);
         Func<long>? bytesOfShards = IsSharded ? () => Oracles!.Sum(oracle => oracle.PeakBytes) : null;
-        Oracles = [.. new int[Math.Max(1, shards)].Select(_ => new StoreOracle(world, configuration, bytesOfShards))];
+        Oracles = [.. new int[Math.Max(1, shards)]
+            .Select(_ => new StoreOracle(world, configuration, bytesOfShards, shortDisks ?? []))];
     }
 
     public bool IsSharded { get; }
@@ -28,9 +31,6 @@ internal sealed class CheckedStore
 
     /// <summary>The users; null if everybody may do everything.</summary>
     public ClerkUsers? Users { get; init; }
-
-    /// <summary>Says whether the seed has limited the disk that a refusal names.</summary>
-    public Func<KvRefusal, bool> NamesShortDisk { get; init; } = static _ => false;
 
     public IReadOnlyList<StoreOracle> Oracles { get; }
 
@@ -87,7 +87,7 @@ internal sealed class CheckedStore
             return;
 
         // So may one whose disks are full, or it proposes nothing at all.
-        if (refusal is { IsForDisk: true } && RequestRules.Writes(request) && NamesShortDisk(refusal))
+        if (refusal is { IsForDisk: true } && RequestRules.Writes(request) && Oracle.Refusals.NamesShortDisk(refusal))
             return;
 
         // These reasons do not depend on the state.

@@ -29,10 +29,11 @@ internal sealed class StoreOracle
     // The time of the log at a write, and of its call: the pair that limits later times most.
     private (long Ms, TimeSpan At)? _start;
 
-    public StoreOracle(SimWorld world, SeedConfiguration configuration, Func<long>? bytesOfShards = null)
+    public StoreOracle(
+        SimWorld world, SeedConfiguration configuration, Func<long>? bytesOfShards, IEnumerable<int> shortDisks)
     {
         (_world, _configuration, Sessions) = (world, configuration, new SessionModel(Fail));
-        Refusals = new ClerkRefusals(configuration, Sessions, bytesOfShards);
+        Refusals = new ClerkRefusals(configuration, Sessions, bytesOfShards, shortDisks);
         _sharesQuota = bytesOfShards is not null && configuration.Storage.Limits.MaxStoreBytes > 0;
         var storage = configuration.Storage;
         Limits = storage.UnlikeServers == 0 ? [storage.Limits]
@@ -241,7 +242,7 @@ internal sealed class StoreOracle
         {
             model = new RequestModel(state, command.Request, Limits[each], Sizes, chosen);
             isRight = IsRight(state, model, command.Request, result, session)
-                || (DiskRefusal.Is(command) && ClerkRefusals.IsRefusal(result.Refusal) && Refusals.HasShortDisk());
+                || (DiskRefusal.Is(command) && ClerkRefusals.IsRefusal(result.Refusal) && Refusals.MayLackDisk);
         }
 
         if (!isRight)

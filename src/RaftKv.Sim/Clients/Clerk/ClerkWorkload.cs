@@ -284,15 +284,12 @@ internal sealed class ClerkWorkload : IWorkload
     /// <param name="hasHistory">Whether the checker judges the store, too.</param>
     private OperationMix AddStore(IReadOnlyList<KnownGroup> groups, bool hasHistory)
     {
-        var store = new CheckedStore(_world, _configuration, shards: groups.Count - 1)
+        var shortDisks = _cluster.Machines.Where(machine => machine.Size.HasBeenShort).Select(machine => machine.Id);
+        var store = new CheckedStore(_world, _configuration, shards: groups.Count - 1, shortDisks)
         {
             History = hasHistory ? new CheckedHistory(_run) : null,
             Users = _users,
-            NamesShortDisk = refusal => _cluster.Machines.Any(
-                machine => machine.Size.HasBeenShort && refusal == refusal.ForDiskOf(machine.Id)),
         };
-        foreach (var each in store.Oracles)
-            each.Refusals.HasShortDisk = () => _cluster.Machines.Any(machine => machine.Size.HasBeenShort);
         if (store.History is not null)
             _histories.Add(store.History);
         foreach (var (group, oracle) in groups.TakeLast(store.Oracles.Count).Zip(store.Oracles))

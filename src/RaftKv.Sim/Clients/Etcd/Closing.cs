@@ -9,7 +9,7 @@ internal sealed class Closing(EtcdClient client, ScenarioRun run)
 {
     private readonly Notes _notes = client.Notes;
 
-    /// <summary>The time in which a leader ends a lease that is due. It looks thrice in an election timeout.</summary>
+    /// <summary>The time in which a leader ends a lease that is due.</summary>
     private readonly TimeSpan _lateness = TimeSpan.FromSeconds(Math.Max(1, client.ElectionTimeout.TotalSeconds));
 
     private bool AreCallsGoingOn => _notes.Running(Activity.Caller) + _notes.Running(Activity.Renewals)
