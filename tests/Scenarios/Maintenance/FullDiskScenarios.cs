@@ -1,6 +1,7 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Wire;
@@ -75,6 +76,26 @@ public sealed class FullDiskScenarios
         lab.Sleep(10_000);
 
         Assert.Same(roomiest, LeaderOf(nodes));
+    });
+
+    /// <summary>A leader that applies nothing hands over to the nearest voter, which is the full one.</summary>
+    [Fact]
+    public void A_leader_with_a_full_disk_does_not_insist_on_a_successor_that_hands_back() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var full = LeaderOf(nodes);
+        var slow = nodes.First(node => node != full);
+        var sound = nodes.Except([full, slow]).Single();
+        LeaveFree(slow, 200 * StoreBytes);
+        lab.Sleep(2_000);
+        slow.Post(server => Task.FromResult(ApplyHold.On(server.Replica)));
+        lab.World.Network.Link(slow.Host.Index, sound.Host.Index).ExtraLatency = TimeSpan.FromMilliseconds(10);
+
+        LeaveFree(full, StoreBytes / 2);
+        lab.Sleep(60_000);
+
+        Assert.Same(sound, LeaderOf(nodes));
+        Assert.InRange((int)sound.Server!.Replica.Raft.Term.Value, 2, 6);
     });
 
     /// <summary>By its priority, the full member wins each election that the failed successor leaves behind.</summary>

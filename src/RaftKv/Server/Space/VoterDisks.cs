@@ -40,6 +40,9 @@ internal sealed class VoterDisks(
     /// <summary>How often this node has handed over to each voter in vain during its present shortage.</summary>
     private readonly Dictionary<(GroupId Group, NodeId Voter), int> _handOvers = [];
 
+    /// <summary>The last term of each group meanwhile, and the rounds for which it has had a leader.</summary>
+    private readonly Dictionary<GroupId, (Term Term, int Rounds)> _terms = [];
+
     private int _roundsUntilHandOver;
 
     /// <summary>The rounds for which each follower has answered without a report.</summary>
@@ -139,11 +142,15 @@ internal sealed class VoterDisks(
         CountStalls();
         _roundsUntilHandOver = Math.Max(0, _roundsUntilHandOver - 1);
         if (own.Shortage == DiskShortage.None)
+        {
             _handOvers.Clear();
+            _terms.Clear();
+        }
+
         var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
         foreach (var (group, replica) in groups.OrderBy(each => each.Key))
         {
-            _handOvers.Remove((group, replica.Raft.Leader));
+            ForgetHandOversToSteadyLeader(group, replica.Raft);
             if (replica.IsStopped || replica.Raft.Role != Role.Leader)
                 continue;
             HelpFollowers(group, replica);
@@ -296,13 +303,24 @@ internal sealed class VoterDisks(
         }
     }
 
+    /// <summary>A successor that applies too slowly is elected, too, but soon hands the leadership back.</summary>
+    private void ForgetHandOversToSteadyLeader(GroupId group, Raft raft)
+    {
+        if (HandOversTo(group, raft.Leader) == 0)
+            return;
+        var rounds = _terms.TryGetValue(group, out var last) && last.Term == raft.Term ? last.Rounds + 1 : 1;
+        _terms[group] = (raft.Term, rounds);
+        if (rounds >= RoundsToReplaceLeader)
+            _handOvers.Remove((group, raft.Leader));
+    }
+
     private int HandOversTo(GroupId group, NodeId voter) => _handOvers.GetValueOrDefault((group, voter));
 
     /// <summary>Finds the current voter with the most space, if the others can go on without this node.</summary>
     /// <remarks>
     /// One that reports nothing comes last. It may run an older release, which ends on a full disk. One that answers
     /// late may be too far from the others to keep the leadership. Only this leader's links are known, so the voters
-    /// take turns if a successor is not elected.
+    /// take turns if a successor is not elected, or does not stay.
     /// </remarks>
     private NodeId? FindSuccessor(GroupId group, Raft leader)
     {
