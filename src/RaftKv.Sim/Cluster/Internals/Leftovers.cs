@@ -60,7 +60,9 @@ internal static class Leftovers
             .Count(session => store.TimeMs - session.LastUsedMs > session.TimeoutMs);
         // The etcd API's own Clerk has no connection whose end cancels its request, which waits for its deadline.
         var watches = server.Watches.All.Count(watch => !(server.HasEtcdApi && watch.NeedsLeader));
-        var uncompacted = Math.Max(0, server.Replica.Snapshots.LastCut.Index - server.Replica.Raft.Snapshot.Index);
+        // A class whose shadow has ended during a snapshot takes that again at the next entry.
+        var uncompacted = server.Replica.Owner.WantsSnapshot ? 0
+            : Math.Max(0, server.Replica.Snapshots.LastCut.Index - server.Replica.Raft.Snapshot.Index);
         var found = FirstOf(
             (uncompacted, "entries that its last snapshot has not replaced"),
             (server.Replica.Spill.Bytes, "bytes of spilled entries"),
