@@ -11,6 +11,10 @@ internal sealed class MemberProcedures(Site site)
 {
     private List<Machine> Nodes => site.Cluster.Nodes;
 
+    /// <summary>One short append in each round trip to a far learner may be less than the clients write.</summary>
+    private bool MayClientsOutpaceLink => site.Configuration.ClusterFaults.FarLatency > TimeSpan.Zero
+        && Nodes.Exists(node => node.Server?.Replica.Raft.Options is { MaxInflightAppends: 1, MaxAppendBytes: <= 64 });
+
     public bool Change()
     {
         if (site.Cluster.Shards > 0)
@@ -68,7 +72,9 @@ internal sealed class MemberProcedures(Site site)
     public void ChangeVote(Machine machine, MemberChangeKind kind)
     {
         site.Say($"asks for the change {kind} {machine.Member.Id}");
+        var resumeClients = kind == MemberChangeKind.Promote && MayClientsOutpaceLink ? site.PauseClients() : null;
         Insist(new(kind, machine.Member.Id), kind == MemberChangeKind.Promote ? MemberRole.Voter : MemberRole.Learner);
+        resumeClients?.Invoke();
         NoteVote(machine, kind);
     }
 

@@ -213,6 +213,13 @@ internal sealed class Site
             .Select((index, group) => Unsettled(group, index)).FirstOrDefault(problem => problem is not null));
     }
 
+    /// <summary>Lets the clients begin nothing, until the result is called.</summary>
+    public Action PauseClients()
+    {
+        _cluster.ClientsPauseUntil = TimeSpan.MaxValue;
+        return () => _cluster.ClientsPauseUntil = World.Now;
+    }
+
     /// <summary>Repeats a check until it finds no problem.</summary>
     public void InsistOnNoProblem(string what, Func<string?> findProblem) => Insist(what, () =>
     {
