@@ -20,6 +20,7 @@ internal sealed class ClientCall
     private readonly bool _isStream;
     private ServedCall? _served;
     private bool _isClosed;
+    private bool _isBroken;
     private int _read;
 
     public ClientCall(SimWorld world, SimNode client, IEtcdPorts members, Exchange exchange, IMessage request)
@@ -34,6 +35,9 @@ internal sealed class ClientCall
         _out.Send(() =>
         {
             _served = members.Accept(this, request.ToByteArray());
+            // The request was on its way when the connection broke.
+            if (_isBroken)
+                _served?.Leave();
             if (_served is not null)
                 return;
             exchange.FoundNoServer = true;
@@ -110,6 +114,7 @@ internal sealed class ClientCall
     /// <summary>Ends the call on both sides at once.</summary>
     public void Break()
     {
+        _isBroken = true;
         End(_broken);
         _served?.Leave();
     }
