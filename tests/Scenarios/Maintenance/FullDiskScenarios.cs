@@ -329,6 +329,25 @@ public sealed class FullDiskScenarios
         Assert.Contains("the disk of node", refusal.Message);
     });
 
+    /// <summary>If the full member had exited, the write would wait for that disk, too.</summary>
+    [Fact]
+    public void Beside_a_full_member_a_write_waits_for_a_voter_with_space_whose_disk_hangs() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var leader = LeaderOf(nodes);
+        Machine[] followers = [.. nodes.Where(node => node != leader)];
+        LeaveFree(followers[0], StoreBytes / 2);
+        lab.Sleep(6_000);
+        var hangEnds = lab.World.Now + TimeSpan.FromSeconds(6);
+        followers[1].Disk.Volume.Faults.HangsUntilTicks = hangEnds.Ticks;
+        Put(lab, [leader]);
+        lab.Sleep(2_000);
+
+        Put(lab, [leader]);
+
+        Assert.True(lab.World.Now >= hangEnds);
+    });
+
     [Fact]
     public void A_new_client_can_delete_keys_while_a_voter_with_space_restarts() => Run(lab =>
     {

@@ -167,12 +167,14 @@ internal sealed class VoterDisks(
         raft.Configuration.Reached(voter => counts(voter) ? 1 : 0) > 0;
 
     /// <summary>Whether a voter helps to commit. The condition does not cover one that is silent.</summary>
-    private static bool IsPresent(Raft leader, NodeId voter, int silentTimeouts = 1)
+    private static bool IsPresent(Raft leader, NodeId voter) => WasHeard(leader, voter, timeouts: 1)
+        && !leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Stuck);
+
+    /// <summary>Whether a voter has answered within so many election timeouts.</summary>
+    private static bool WasHeard(Raft leader, NodeId voter, int timeouts)
     {
-        var heardSince = leader.Now - (silentTimeouts * leader.Options.ElectionTimeout.Ticks);
-        return voter == leader.Id || leader.Followers.Any(
-            each => each.Id == voter && each.AnsweredAt > heardSince
-                && leader.ConditionOf(each) != MemberCondition.Stuck);
+        var since = leader.Now - (timeouts * leader.Options.ElectionTimeout.Ticks);
+        return voter == leader.Id || leader.Followers.Any(each => each.Id == voter && each.AnsweredAt > since);
     }
 
     /// <summary>Whether a voter is known to run. A new leader takes each one for present at first.</summary>
@@ -218,11 +220,11 @@ internal sealed class VoterDisks(
         && !IsMajority(leader, voter => IsPresent(leader, voter) && ReportOf(voter)?.Log != LogShortage.Full);
 
     /// <summary>
-    /// The shortage of a voter, for a verdict. One that is absent may soon come back with space. After that, it is as
-    /// good as a disk without any. A voter whose log waits for space is absent, too, but goes on reporting.
+    /// The shortage of a voter, for a verdict. One that is silent may soon come back with space. After that, it is as
+    /// good as a disk without any. One that is stuck goes on reporting, and writes wait for it if it has space.
     /// </summary>
     private DiskReport DiskOf(Raft leader, NodeId voter) =>
-        ShortReportOf(leader, voter) ?? (IsPresent(leader, voter, TimeoutsOfAbsence) ? _enough : _lost);
+        ShortReportOf(leader, voter) ?? (WasHeard(leader, voter, TimeoutsOfAbsence) ? _enough : _lost);
 
     /// <summary>The report of any member, this one included; <see langword="null"/> without a shortage.</summary>
     private DiskReport? ShortReportOf(Raft raft, NodeId member) =>
