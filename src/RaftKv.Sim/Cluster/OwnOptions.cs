@@ -84,8 +84,12 @@ internal sealed class OwnOptions(SeedConfiguration seed, IDecisions choose)
         MinBackoff = usual.MinBackoff * Either(1, 0.5, 2),
         MaxBackoff = usual.MaxBackoff * Either(1, 0.25),
         MaxWaitingBytes = Either(usual.MaxWaitingBytes, 200),
-        MaxRequestsInFlight = Either(usual.MaxRequestsInFlight, 8),
+        MaxRequestsInFlight = Either(usual.MaxRequestsInFlight, FewRequests(usual)),
     };
+
+    /// <summary>A Clerk's watches can fill a limit below its own, and its other calls then miss a deadline.</summary>
+    private int FewRequests(RpcOptions usual) =>
+        seed.Operations is { IsFaultFree: true } ? usual.MaxRequestsInFlight : 8;
 
     /// <summary>Draws one of the two sets of limits that the seed's oracle knows.</summary>
     private KvLimits DrawLimits(NodeId server)
