@@ -61,6 +61,8 @@ internal sealed class GoodClientCheck(EtcdClient client, EtcdClient slowClient, 
         var ballast = new string('.', SpaceSettings.BallastBytes);
         for (var puts = 0; puts * ballast.Length <= quota; puts++)
             await client.EndAsync(Open(client, KeyRequests.Put($"good{puts}", ballast)), Patience);
+        // A follower with a slow disk may still store that burst, and its reads wait for it.
+        await client.UntilAsync(cluster.IsSettled);
         await CallAsync(Get);
         await RenewAsync();
         // A leader without a quota may have taken more ballast than this one allows.
