@@ -9,6 +9,9 @@ internal sealed class EventPage(
     private readonly List<KvEvent> _changes = [];
     private long _bytes;
 
+    /// <summary>The revision up to which the range has no changes. The reader may have passed some.</summary>
+    public long QuietThrough => (_changes.Count > 0 ? _changes[0].Revision : reader.Next) - 1;
+
     /// <summary>Reads further changes.</summary>
     /// <returns>The reply; <see langword="null"/> if it has no change yet, or only a part of a revision.</returns>
     public KvReply? ReadSlice()

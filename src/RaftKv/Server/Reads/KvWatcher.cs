@@ -32,7 +32,7 @@ internal sealed class KvWatcher(
             if (disconnected.IsCancellationRequested)
                 return KvReader.Disconnected;
             if (!isReady || !gate.KeepsWaiters)
-                return SendElsewhere(reader);
+                return SendElsewhere(page);
             if (page.ReadSlice() is { } reply)
                 return reply;
             // A revision of several slices waits for the connection's other long replies, and holds nothing meanwhile.
@@ -54,9 +54,9 @@ internal sealed class KvWatcher(
     /// Refers a watch, with the revision up to which it has no changes. It goes on from there, because the next server
     /// may have compacted the earlier ones.
     /// </summary>
-    private KvReply SendElsewhere(KvEventReader reader)
+    private KvReply SendElsewhere(EventPage page)
     {
         var referral = gate.SendElsewhere();
-        return referral with { Result = referral.Result with { Revision = reader.Next - 1 } };
+        return referral with { Result = referral.Result with { Revision = page.QuietThrough } };
     }
 }

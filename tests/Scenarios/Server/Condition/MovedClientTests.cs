@@ -176,6 +176,28 @@ public sealed class MovedClientTests
         }
     });
 
+    /// <summary>The watch has read one change, and pauses within the long revision after it.</summary>
+    [Fact]
+    public void A_watch_that_is_sent_elsewhere_skips_no_change_that_it_has_read() => SickLab.Run(async lab =>
+    {
+        for (var key = 0; key < 2_000; key++)
+            await lab.PutAsync($"k{key}");
+        var from = await lab.PutAsync("k");
+        var deletion = new DeleteRangeRequest { Key = Bytes("k"), RangeEnd = Bytes("l") };
+        Assert.Null(await lab.ErrorOfAsync(lab.Leader, deletion));
+        await lab.SleepAsync(1);
+        var postTurn = lab.Sick.Turns.Watches.PostTurn;
+        lab.Sick.Turns.Watches.PostTurn = turn => lab.World.After(TimeSpan.FromSeconds(8), () => postTurn(turn));
+        var watch = KvRequest.Watch(new KvScan(), from, TimeSpan.FromMinutes(1));
+
+        var reply = LabCluster.OnAsync(
+            lab.Sick, () => lab.Sick.ExecuteAsync(new(watch, default, new(1), new(1))).AsTask());
+        lab.Hold(lab.Sick);
+        await lab.PutAsync("other");
+
+        Assert.Equal((KvStatus.NotLeader, from - 1), ((await reply).Status, (await reply).Result.Revision));
+    });
+
     [Fact]
     public void Members_that_are_equally_slow_keep_their_clients() => SickLab.Run(async lab =>
     {
