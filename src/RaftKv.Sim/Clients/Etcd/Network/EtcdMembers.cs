@@ -226,8 +226,8 @@ internal sealed class EtcdMembers : IEtcdPorts
 
     private void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)
     {
-        // The clients do not call a node of another cluster.
-        if (_cluster.ServerOn(host) is null)
+        // The clients do not call a node of another cluster, or one that was started with the name of another.
+        if (_cluster.ServerOn(host) is null || _cluster.Machines[host].MisnamedUntil > _run.World.Now)
             return;
         var hasher = new QuickHasher(platform, () => ++_salts)
         {
