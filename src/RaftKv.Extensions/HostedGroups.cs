@@ -68,9 +68,13 @@ public sealed class HostedGroups<TResult>
             return new(ProposalStatus.NotLeader, default, NodeId.None, NotRunning);
         try
         {
-            return await node.Machine
+            var outcome = await node.Machine
                 .RunAsync(_ => node.Replicas[number].SubmitOrCancelAsync(copy, left, cancellationToken))
                 .WaitAsync(left + TimeForAnswer, cancellationToken).ConfigureAwait(false);
+            // The loop may see the cancellation first, and end the call as if its time were over.
+            if (outcome.Status != ProposalStatus.Applied)
+                cancellationToken.ThrowIfCancellationRequested();
+            return outcome;
         }
         catch (TimeoutException)
         {

@@ -35,6 +35,23 @@ public sealed class SubmittingHostTests : IDisposable
         Assert.Equal(3, (await second.SubmitAsync(_first, new byte[] { 2 })).Result);
     }
 
+    /// <summary>A token runs its newest callback first, so this one lets the loop see the cancellation first.</summary>
+    [Fact]
+    public async Task A_cancelled_command_throws_although_the_loop_ends_it_first()
+    {
+        var groups = GroupsOf(await StartAsync(1, members: 2, "Start=Init"));
+        await groups.ReadAsync(_first, default, _short);
+        using var cancelled = new CancellationTokenSource();
+        var call = groups.SubmitAsync(_first, new byte[] { 100 }, cancelled.Token);
+        await groups.ReadAsync(_first, default, _short);
+        using var delay = cancelled.Token.Register(
+            () => SpinWait.SpinUntil(() => call.IsCompleted, TimeSpan.FromSeconds(10)));
+
+        await cancelled.CancelAsync();
+
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => call);
+    }
+
     [Fact]
     public async Task A_command_ends_after_its_timeout_although_the_state_machine_blocks_the_loop()
     {
