@@ -545,6 +545,40 @@ public sealed class FullDiskScenarios
         lab.Ask(nodes, async clerk => await clerk.PutAsync("new", _value));
     });
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public void Refused_writes_leave_the_memory_of_the_log_to_deletions(int members) => Run(lab =>
+    {
+        const int MaxLogBytes = 8_000;
+        var nodes = Fill(lab, members, diskBytes: 100 * StoreBytes);
+        foreach (var node in nodes)
+        {
+            SetReplica(node, replica => replica with { MaxLogBytes = MaxLogBytes });
+            node.Serve();
+        }
+
+        lab.Ask(nodes, async clerk => await clerk.DeleteAsync("missing"));
+        lab.Sleep(2_000);
+        // Of two members, it is the follower whose snapshot does not fit.
+        var full = nodes.MinBy(node => node == LeaderOf(nodes))!;
+        LeaveFree(full, StoreBytes * 3 / 4);
+        lab.Sleep(6_000);
+
+        var finish = lab.Begin(nodes, async clerk =>
+        {
+            for (var put = 0; put < MaxLogBytes / 40; put++)
+                await Assert.ThrowsAsync<KvRejectedException>(async () => await clerk.PutAsync("new", _value));
+            await clerk.ExecuteAsync(KvRequest.DeleteRange(new KvScan { Prefix = "key" }));
+        });
+        // So small a log must not fill between two reports of the follower.
+        lab.World.Network.Link(lab.World.Nodes.Count - 1, LeaderOf(nodes).Host.Index).ExtraLatency =
+            TimeSpan.FromMilliseconds(100);
+        finish();
+
+        Assert.Equal(0, LeaderOf(nodes).Server!.StateMachine.KeyCount);
+    });
+
     [Fact]
     public void A_small_store_on_a_small_disk_gives_up_its_history_and_takes_all_overwrites() => Run(lab =>
     {

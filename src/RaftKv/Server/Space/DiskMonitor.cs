@@ -92,13 +92,13 @@ internal sealed partial class DiskMonitor(
         if (!IsKnown(surplusBytes))
             return null;
         var balance = account.Balance;
+        var isLogTight =
+            balance.LogSpaceBytes <= balance.UnitBytes || Replicas.Any(replica => replica.Disk.IsLogTight);
         return new DiskReport(surplusBytes, Shortage)
         {
             RoomBytes = balance.RoomFor(DiskUse.Reception),
             LackingBytes = balance.LackingBytes,
-            Log = IsLogFull ? LogShortage.Full
-                : balance.LogSpaceBytes <= balance.UnitBytes ? LogShortage.Tight
-                : LogShortage.None,
+            Log = IsLogFull ? LogShortage.Full : isLogTight ? LogShortage.Tight : LogShortage.None,
         };
     }
 

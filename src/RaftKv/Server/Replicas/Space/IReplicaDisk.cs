@@ -11,6 +11,9 @@ internal interface IReplicaDisk
     /// <summary>Whether the log has too little room for further commands.</summary>
     bool IsLogFull { get; }
 
+    /// <summary>Whether the log is past its limit in memory, because its snapshot has no room.</summary>
+    bool IsLogTight { get; }
+
     /// <summary>Whether the leader's snapshot has no room.</summary>
     bool CannotReceive { get; }
 

@@ -66,6 +66,9 @@ internal sealed class ReplicaDisk<TResult>(
     public bool IsLogFull => replica.Owner.IsScratchFull
         || (!Account.IsAmple && Account.Balance is var balance && balance.LogSpaceBytes < 2 * balance.FloorBytes);
 
+    /// <remarks><see cref="LogPacing"/> allows some more, which must be left to deletions.</remarks>
+    public bool IsLogTight => space.IsWaiting && snapshots.LogBytes >= snapshots.MaxLogBytes;
+
     private DiskAccount Account => persister.Account;
 
     private bool MayCut =>
