@@ -61,7 +61,7 @@ internal static class Leftovers
         // The etcd API's own Clerk has no connection whose end cancels its request, which waits for its deadline.
         var watches = server.Watches.All.Count(watch => !(server.HasEtcdApi && watch.NeedsLeader));
         // A class whose shadow has ended during a snapshot takes that again at the next entry.
-        var uncompacted = server.Replica.Owner.WantsSnapshot ? 0
+        var uncompacted = server.Class is not null && store.State.Class.Object.WantsSnapshot ? 0
             : Math.Max(0, server.Replica.Snapshots.LastCut.Index - server.Replica.Raft.Snapshot.Index);
         var found = FirstOf(
             (uncompacted, "entries that its last snapshot has not replaced"),
