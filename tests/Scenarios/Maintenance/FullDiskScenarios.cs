@@ -348,6 +348,33 @@ public sealed class FullDiskScenarios
         Assert.True(lab.World.Now >= hangEnds);
     });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_write_gets_room_from_the_history_while_the_voter_with_space_is_absent(bool hangs) => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        for (var pass = 0; pass < 4; pass++)
+            lab.PutAll(nodes, _value);
+        var leader = LeaderOf(nodes);
+        Machine[] followers = [.. nodes.Where(node => node != leader)];
+        var historyBytes = leader.Server!.StateMachine.HistoryBytes;
+        lab.Sleep(2_000);
+        LeaveFree(followers[0], 4 * StoreBytes);
+        lab.Sleep(6_000);
+        Assert.Equal(DiskShortage.Lasting, followers[0].Server!.Node.Space.Own.Shortage);
+        if (hangs)
+            followers[1].Disk.Volume.Faults.HangsUntilTicks = (lab.World.Now + TimeSpan.FromHours(1)).Ticks;
+        else
+            followers[1].Stop();
+        Put(lab, [leader]);
+        lab.Sleep(2_000);
+
+        Put(lab, [leader]);
+
+        Assert.InRange(leader.Server.StateMachine.HistoryBytes, 0, historyBytes / 2);
+    });
+
     [Fact]
     public void A_new_client_can_delete_keys_while_a_voter_with_space_restarts() => Run(lab =>
     {

@@ -97,7 +97,11 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, NodeSp
         return false;
     }
 
-    private bool CallsForCut(in DiskVerdict verdict)
+    /// <summary>A stuck voter may stay so, and a cut may let the others go on without it.</summary>
+    private bool CallsForCut(in DiskVerdict verdict) => CutEnds(verdict)
+        || (space.Voters.Judge(replica.Raft, awaitsStuck: false) is { } withoutStuck && CutEnds(withoutStuck));
+
+    private bool CutEnds(in DiskVerdict verdict)
     {
         // A passing shortage costs no history, unless the disks limit it already.
         var enough = HistoryLimitBytes < 2 * machine.HistoryBytes ? DiskShortage.Recent : DiskShortage.Lasting;

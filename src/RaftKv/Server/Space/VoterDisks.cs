@@ -81,8 +81,10 @@ internal sealed class VoterDisks(
     }
 
     /// <summary>Says whether the group of a leader may grow.</summary>
+    /// <param name="leader">The leader.</param>
+    /// <param name="awaitsStuck">Whether the space of a stuck voter counts.</param>
     /// <returns><see langword="null"/> if it may. Otherwise the voter that is shortest of space.</returns>
-    public DiskVerdict? Judge(Raft leader)
+    public DiskVerdict? Judge(Raft leader, bool awaitsStuck = true)
     {
         NodeId? shortest = null;
         foreach (var member in leader.Configuration.Members)
@@ -92,7 +94,7 @@ internal sealed class VoterDisks(
                 shortest = member.Id;
         }
 
-        return shortest is { } voter ? JudgeShortage(leader, voter) : null;
+        return shortest is { } voter ? JudgeShortage(leader, voter, awaitsStuck) : null;
     }
 
     /// <summary>
@@ -167,8 +169,11 @@ internal sealed class VoterDisks(
         raft.Configuration.Reached(voter => counts(voter) ? 1 : 0) > 0;
 
     /// <summary>Whether a voter helps to commit. The condition does not cover one that is silent.</summary>
-    private static bool IsPresent(Raft leader, NodeId voter) => WasHeard(leader, voter, timeouts: 1)
-        && !leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Stuck);
+    private static bool IsPresent(Raft leader, NodeId voter) =>
+        WasHeard(leader, voter, timeouts: 1) && !IsStuck(leader, voter);
+
+    private static bool IsStuck(Raft leader, NodeId voter) =>
+        leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Stuck);
 
     /// <summary>Whether a voter has answered within so many election timeouts.</summary>
     private static bool WasHeard(Raft leader, NodeId voter, int timeouts)
@@ -185,19 +190,20 @@ internal sealed class VoterDisks(
     private static bool IsLevel(Raft leader, NodeId voter) =>
         voter == leader.Id || (HasAnswered(leader, voter) && !leader.IsReceivingSnapshot(voter));
 
-    private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest)
+    private DiskVerdict? JudgeShortage(Raft leader, NodeId shortest, bool awaitsStuck)
     {
         if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter) && IsLevel(leader, voter)))
             return null;
         // Followers leave a leader only if it has entries that it cannot commit. A refusal would keep it in office.
         if (MayBeCutOffFromSpace(leader))
             return null;
-        var disks = leader.Configuration.Members.ToDictionary(member => member.Id, each => DiskOf(leader, each.Id));
+        var disks = leader.Configuration.Members
+            .ToDictionary(member => member.Id, each => DiskOf(leader, each.Id, awaitsStuck));
         // More space would not help a group whose majority is down, so its clients must not be told to make some.
         if (!IsMajority(leader, voter => !ReferenceEquals(disks[voter], _lost)))
             return new DiskVerdict(nodeOf(shortest), DiskShortage.None, LackingBytes: 0, LogShortage.None);
         // Each entry needs the leader's own log, whichever majority stores it.
-        var ownLog = DiskOf(leader, leader.Id).Log;
+        var ownLog = DiskOf(leader, leader.Id, awaitsStuck).Log;
         var log = (LogShortage)Math.Max(OfMajority(voter => (long)disks[voter].Log), (long)ownLog);
         // A voter that may soon come back still stores no refusal now.
         var canLogRefusal = log == LogShortage.None
@@ -223,8 +229,8 @@ internal sealed class VoterDisks(
     /// The shortage of a voter, for a verdict. One that is silent may soon come back with space. After that, it is as
     /// good as a disk without any. One that is stuck goes on reporting, and writes wait for it if it has space.
     /// </summary>
-    private DiskReport DiskOf(Raft leader, NodeId voter) =>
-        ShortReportOf(leader, voter) ?? (WasHeard(leader, voter, TimeoutsOfAbsence) ? _enough : _lost);
+    private DiskReport DiskOf(Raft leader, NodeId voter, bool awaitsStuck) => ShortReportOf(leader, voter)
+        ?? (WasHeard(leader, voter, TimeoutsOfAbsence) && (awaitsStuck || !IsStuck(leader, voter)) ? _enough : _lost);
 
     /// <summary>The report of any member, this one included; <see langword="null"/> without a shortage.</summary>
     private DiskReport? ShortReportOf(Raft raft, NodeId member) =>
