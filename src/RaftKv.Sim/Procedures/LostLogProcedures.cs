@@ -82,11 +82,28 @@ internal sealed class LostLogProcedures(Site site, BackupProcedures backups, Fun
         site.Say("finds that a job has deleted the logs of all running nodes, and saves a backup");
         var taken = Nodes.ToDictionary(node => node, TakeLog);
         RequireNotice(Nodes);
-        backups.Insist();
+        SaveLastCopy();
         if (Nodes.TrueForAll(IsWithdrawn))
             site.Situations.Reach(Situation.BackupFromMemory);
         site.InAnyOrder(Nodes, node => node.Stop());
         site.InAnyOrder(Nodes, node => StartWith(node, taken[node]));
+    }
+
+    private void SaveLastCopy()
+    {
+        if (site.Clerks?.Store.Users is not { } users || !Nodes.Exists(NeverLearnsUsers))
+        {
+            backups.Insist();
+            return;
+        }
+
+        site.Say("uses the certificate of a node, because a node has not learned the users since its start");
+        users.HostWithNodeCertificate = site.Vault.Address;
+        backups.Insist();
+        users.HostWithNodeCertificate = null;
+
+        static bool NeverLearnsUsers(Machine node) => IsWithdrawn(node)
+            && node.Server!.Node.Clients.Of(GroupId.First) is { } access && access.PermitsAdministration(null) is null;
     }
 
     private void ZeroAfterOrderlyStop(Machine node)

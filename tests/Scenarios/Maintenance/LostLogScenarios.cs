@@ -35,6 +35,31 @@ public sealed class LostLogScenarios
         lab.CheckAll(nodes, "before");
     });
 
+    /// <summary>Its own state may still have a user who was deleted.</summary>
+    [Fact]
+    public void A_member_that_has_had_no_leader_since_its_start_asks_for_the_certificate_of_a_node() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        lab.PutAll(nodes, "before");
+        // Without a leader, a restarted member cannot know that its last entries are committed.
+        lab.PutAll(nodes, "before");
+        Array.ForEach(nodes, node => node.StopInOrder());
+        var hasCertificateOfNode = false;
+        nodes[0].Network = (network, _) => new NamedPeers(network, _ => hasCertificateOfNode, _ => "root");
+        nodes[0].Serve();
+        DeleteAll(nodes[0]);
+        lab.Sleep(3_000);
+
+        var refusal = Assert.Throws<ClerkUnavailableException>(() => lab.Save(nodes));
+        hasCertificateOfNode = true;
+        lab.Save(nodes);
+
+        Assert.Contains("accepts only the certificate of a node", refusal.Message);
+        Stop(nodes);
+        lab.Restore(nodes);
+        lab.CheckAll(nodes, "before");
+    });
+
     [Fact]
     public void The_backup_comes_from_the_member_that_has_lost_its_files_last() => Run(lab =>
     {

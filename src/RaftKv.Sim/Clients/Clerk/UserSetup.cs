@@ -14,12 +14,12 @@ internal static class UserSetup
 {
     public static ClerkUsers Begin(SimWorld world, SimCluster cluster, OperationSettings settings)
     {
-        foreach (var machine in cluster.Machines)
-            Certify(machine);
-        cluster.MachineAdded += Certify;
         var users = settings.UnreadableKeys == 0
             ? new ClerkUsers()
             : new ClerkUsers(KeysIn(settings.UnreadableKeys), KeysIn(settings.UnwritableKeys));
+        foreach (var machine in cluster.Machines)
+            Certify(machine);
+        cluster.MachineAdded += Certify;
         world.AddNode("administrator", platform => StoreAsync(world, cluster, users, platform)).Start();
         return users;
 
@@ -29,8 +29,8 @@ internal static class UserSetup
         void Certify(Machine machine) =>
             machine.Hooks.Networks.Add((network, _) => new NamedPeers(network, IsServer, ClerkUsers.UserOn));
 
-        bool IsServer(string address) =>
-            address == DirectorySettings.SecondLeader || cluster.Machines.Any(machine => machine.Address == address);
+        bool IsServer(string address) => address == DirectorySettings.SecondLeader
+            || address == users.HostWithNodeCertificate || cluster.Machines.Any(machine => machine.Address == address);
     }
 
     /// <summary>Returns no task, so that an exception fails the seed.</summary>

@@ -17,6 +17,8 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
 
     bool IClientAccess.HasUsers => rules.Current?.Enabled ?? machine.State.Store.Find(UserRules.Key) is not null;
 
+    bool IClientAccess.StaysUnknown => rules.StayUnknown;
+
     /// <inheritdoc/>
     public bool? Permits(string? client, KvRequest request)
     {

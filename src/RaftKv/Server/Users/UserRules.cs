@@ -73,6 +73,9 @@ internal sealed partial class UserRules
     /// </summary>
     public UserStore? Current => _current;
 
+    /// <summary>Whether this member has lost its files before it learned the users.</summary>
+    public bool StayUnknown => _current is null && _replica.Raft.IsWithdrawn;
+
     /// <summary>Counts the changes of <see cref="Current"/>. It is 0 while the users are unknown.</summary>
     public int Version { get; private set; }
 

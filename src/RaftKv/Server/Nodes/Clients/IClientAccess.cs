@@ -19,6 +19,9 @@ public interface IClientAccess
     /// <summary>Whether users are enabled. Until that is known, whether the server's own state has any.</summary>
     internal bool HasUsers => true;
 
+    /// <summary>Whether the server will never learn the permissions, because it has lost its files before.</summary>
+    internal bool StaysUnknown => false;
+
     /// <summary>
     /// Whether a client may make a request; <see langword="null"/> if this server does not know it yet.
     /// </summary>
@@ -58,6 +61,9 @@ public interface IClientAccess
     {
         true => null,
         false => new KvReply(KvStatus.Rejected, WhyDenied(client, administers)),
+        null when StaysUnknown => new KvReply(
+            KvStatus.NotLeader,
+            "this server has lost its files before it learned the users, so it accepts only the certificate of a node"),
         // Without a majority, the server never learns the users. A client would stay with a server that is Busy.
         null => new KvReply(KvStatus.NotLeader, "this server cannot check the permissions yet"),
     };
