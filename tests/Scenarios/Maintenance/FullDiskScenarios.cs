@@ -219,6 +219,51 @@ public sealed class FullDiskScenarios
         Assert.NotSame(leader, LeaderOf(nodes));
     });
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_leader_that_needs_a_bad_disk_is_replaced_by_voters_that_only_hear_it(bool hangs) => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 5);
+        var leader = LeaderOf(nodes);
+        Machine[] followers = [.. nodes.Except([leader])];
+        if (hangs)
+            followers[0].Disk.Volume.Faults.HangsUntilTicks = (lab.World.Now + TimeSpan.FromHours(1)).Ticks;
+        else
+            LeaveFree(followers[0], 0);
+        lab.PutAll(nodes, _value);
+        lab.Sleep(2_000);
+        foreach (var unheard in followers[1..3])
+            lab.World.Network.Link(unheard.Host.Index, leader.Host.Index).IsUp = false;
+
+        Put(lab, nodes);
+
+        Assert.NotSame(leader, LeaderOf(nodes));
+    });
+
+    [Fact]
+    public void A_leader_stays_and_goes_on_if_a_voter_only_hears_it_for_a_while() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3);
+        var leader = LeaderOf(nodes);
+        var raft = leader.Server!.Replica.Raft;
+        var term = raft.Term;
+        Machine[] followers = [.. nodes.Except([leader])];
+        followers[0].Disk.Volume.Faults.HangsUntilTicks = (lab.World.Now + TimeSpan.FromHours(1)).Ticks;
+        var link = lab.World.Network.Link(followers[1].Host.Index, leader.Host.Index);
+        link.IsUp = false;
+        _ = lab.Begin([leader], async clerk => await clerk.PutAsync("first", _value));
+        lab.Sleep(15_000);
+        Assert.NotEqual(Role.Follower, followers[1].Server!.Replica.Raft.Role);
+        lab.Ask([leader], async clerk => Assert.Equal(_value, await clerk.GetStringAsync("key0")));
+
+        link.IsUp = true;
+        lab.World.Sleep(5 * raft.Options.ElectionTimeout);
+
+        Assert.Equal(raft.LastIndex, raft.CommitIndex);
+        Assert.Equal((Role.Leader, term), (raft.Role, raft.Term));
+    });
+
     [Fact]
     public void Writes_are_refused_once_no_other_leader_has_come_for_the_voters_that_are_silent() => Run(lab =>
     {

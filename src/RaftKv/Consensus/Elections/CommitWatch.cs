@@ -62,9 +62,11 @@ internal sealed class CommitWatch(RaftOptions options)
     }
 
     /// <summary>Whether a message is from the leader that the follower has left, and shows no new commit.</summary>
-    public bool Ignores(in Message message, long now) =>
-        now < _absentUntil && message.Kind == MessageKind.AppendEntries && message.Term == _term
-        && message.AppendEntries.Commit <= _commit;
+    public bool Ignores(in Message message, long now) => now < _absentUntil && ShowsNoCommit(message);
+
+    /// <summary>Whether a message is from the watched leader, and shows no new commit.</summary>
+    public bool ShowsNoCommit(in Message message) =>
+        message.Kind == MessageKind.AppendEntries && message.Term == _term && message.AppendEntries.Commit <= _commit;
 
     /// <summary>
     /// The successor of a stalled leader gets twice the time, until a commit is quick again. So a cluster whose commits

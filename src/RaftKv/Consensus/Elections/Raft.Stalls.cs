@@ -13,6 +13,14 @@ public sealed partial class Raft
     private bool FollowsStalledLeader =>
         Role == Role.Follower && Leader != NodeId.None && CanCampaign && _commitWatch.IsOverdue(Term, DiskStretch);
 
+    /// <summary>
+    /// Whether a message is from a stalled leader that this server could help to replace. If no reply can reach that
+    /// leader, the driver drops it. This server then asks for pre-votes, which shows the others that it is alive.
+    /// </summary>
+    internal bool IsFromStalledLeader(in Message message) =>
+        _commitWatch.ShowsNoCommit(message) && _commitWatch.IsOverdue(Term, DiskStretch)
+        && _options.PreVote && CanCampaign;
+
     private void WatchCommits(in AppendEntries append) =>
         _commitWatch.Heard(Term, append, LogIndex.Min(AgreedIndex, DurableIndex), _now);
 

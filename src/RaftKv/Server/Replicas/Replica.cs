@@ -228,6 +228,12 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         Snapshots.CatchUp.Note(message);
         Condition.Note(message);
+        if (_raft.IsFromStalledLeader(message) && _peers.WhyUnreachable(message.From) is not null)
+        {
+            _raft.NoteRefused(message, "that leader commits nothing, and no reply reaches it");
+            return;
+        }
+
         if (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty)
         {
             if (!_raft.Accepts(message) || Pacing.RefusesEntries)
