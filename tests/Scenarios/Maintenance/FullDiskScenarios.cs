@@ -236,9 +236,14 @@ public sealed class FullDiskScenarios
         foreach (var unheard in followers[1..3])
             lab.World.Network.Link(unheard.Host.Index, leader.Host.Index).IsUp = false;
 
-        Put(lab, nodes);
+        var finish = lab.Begin(nodes, async clerk => await clerk.PutAsync("new", _value));
+        lab.Await("the end of their connections", () => followers[1..3].All(
+            unheard => unheard.Server!.Node.Links.WhyUnreachable(leader.Member.Id) is not null));
+        var deadline = lab.World.Now + (10 * leader.Server!.Replica.Raft.Options.ElectionTimeout);
+        finish();
 
         Assert.NotSame(leader, LeaderOf(nodes));
+        Assert.True(lab.World.Now < deadline);
     });
 
     [Fact]

@@ -41,8 +41,9 @@ public sealed class LostLogScenarios
     {
         var nodes = lab.Found(3);
         lab.PutAll(nodes, "before");
-        // Without a leader, a restarted member cannot know that its last entries are committed.
-        lab.PutAll(nodes, "before");
+        lab.Sleep(1_000);
+        // Without a leader, a restarted member has applied only its last snapshot.
+        nodes[0].Post(server => server.Replica.Snapshots.TakeOptionalAsync());
         Array.ForEach(nodes, node => node.StopInOrder());
         var hasCertificateOfNode = false;
         nodes[0].Network = (network, _) => new NamedPeers(network, _ => hasCertificateOfNode, _ => "root");
