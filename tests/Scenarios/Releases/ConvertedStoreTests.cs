@@ -11,7 +11,7 @@ namespace RaftKv.Scenarios.Releases;
 /// </summary>
 public sealed class ConvertedStoreTests
 {
-    private readonly ReleasedShards _store = new("63d0f2d-converted", nodes: 3, firstPort: 30431);
+    private readonly ReleasedCluster _store = new("63d0f2d-converted", nodes: 3, firstPort: 30431);
 
     [Fact]
     public void The_directories_open_with_their_keys_revisions_and_lease() => _store.Open(AssertStoreAsync);

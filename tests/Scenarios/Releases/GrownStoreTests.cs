@@ -8,7 +8,7 @@ namespace RaftKv.Scenarios.Releases;
 /// <summary>Release 0.9.0 grew this store of eight shards from three nodes to five, which were then killed.</summary>
 public sealed class GrownStoreTests
 {
-    private readonly ReleasedShards _store = new("74d4547-shards", nodes: 5, firstPort: 30401);
+    private readonly ReleasedCluster _store = new("74d4547-shards", nodes: 5, firstPort: 30401);
 
     [Fact]
     public void The_directories_open_with_their_keys_and_their_map() => _store.Open(AssertStoreAsync);

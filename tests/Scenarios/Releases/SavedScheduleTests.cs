@@ -32,6 +32,10 @@ public sealed class SavedScheduleTests
         { "f30f851", "consensus" }, { "f30f851", "etcd" }, { "f30f851", "operations" }, { "f30f851", "operator" },
         { "f30f851", "class" }, { "f30f851", "availability" }, { "f30f851", "directories" }, { "f30f851", "crossed" },
         { "f30f851", "embedded" }, { "f30f851", "disks" }, { "f30f851", "shards" }, { "f30f851", "grown" },
+        { "a732600", "consensus" }, { "a732600", "etcd" }, { "a732600", "operations" }, { "a732600", "operator" },
+        { "a732600", "class" }, { "a732600", "availability" }, { "a732600", "directories" }, { "a732600", "crossed" },
+        { "a732600", "embedded" }, { "a732600", "disks" }, { "a732600", "shards" }, { "a732600", "grown" },
+        { "a732600", "commands" }, { "a732600", "sick" },
     };
 
     [Theory]
@@ -61,6 +65,19 @@ public sealed class SavedScheduleTests
         var schedule = ScheduleFile.Read(PathOf($"{kind}.json", release), ClusterScenario.Instance).Schedule;
 
         AssertKept(saved, JsonSerializer.SerializeToNode(schedule.Configuration, ScheduleJson.Options));
+    }
+
+    /// <summary>These schedules name protocol versions that only releases before a732600 speak.</summary>
+    [Theory]
+    [InlineData("older-servers")]
+    [InlineData("older-founders")]
+    [InlineData("upgrades")]
+    public void A_schedule_with_members_of_older_releases_runs(string name)
+    {
+        var result = ScheduleFile.Read(PathOf($"{name}.json", "a732600"), ClusterScenario.Instance).Schedule.Run();
+
+        Assert.Null(result.Violation);
+        Assert.NotEqual(0, result.Operations);
     }
 
     [Fact]

@@ -54,6 +54,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("74d4547")]
     [InlineData("63d0f2d")]
     [InlineData("f30f851")]
+    [InlineData("a732600")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -131,6 +132,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("63d0f2d", true)]
     [InlineData("f30f851", false)]
     [InlineData("f30f851", true)]
+    [InlineData("a732600", false)]
+    [InlineData("a732600", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
@@ -160,11 +163,13 @@ public sealed class LaterReleasesNodeTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task The_hosted_state_machine_opens_with_its_payments(bool fromBackup)
+    [InlineData("f30f851", false)]
+    [InlineData("f30f851", true)]
+    [InlineData("a732600", false)]
+    [InlineData("a732600", true)]
+    public async Task The_hosted_state_machine_opens_with_its_payments(string release, bool fromBackup)
     {
-        Unpack("f30f851-ledger");
+        Unpack($"{release}-ledger");
         if (fromBackup)
         {
             Directory.Delete(_directory.File("data"), recursive: true);

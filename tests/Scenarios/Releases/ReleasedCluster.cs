@@ -9,8 +9,8 @@ using Xunit;
 
 namespace RaftKv.Scenarios.Releases;
 
-/// <summary>Starts the nodes of a store with shards that a release has written.</summary>
-internal sealed class ReleasedShards(string archive, int nodes, int firstPort)
+/// <summary>Starts the nodes of a store that a release has written.</summary>
+internal sealed class ReleasedCluster(string archive, int nodes, int firstPort)
 {
     private const string Host = "127.0.0.1";
 
