@@ -239,15 +239,6 @@ tests:
           - exp_labels: { severity: critical, job: raftkv, instance: a }
             exp_annotations: { summary: "a knows no leader" }
 
-  - name: a node of an older release does not say which shards it leads
-    interval: 1m
-    input_series:
-      - { series: 'etcd_server_has_leader{job="raftkv",instance="b"}', values: "1x10" }
-      - { series: 'raftkv_shards{job="raftkv",instance="a"}', values: "8x10" }
-      - { series: 'raftkv_shards_led{job="raftkv",instance="a"}', values: "4x10" }
-    alert_rule_test:
-      - { eval_time: 10m, alertname: RaftKvShardsDown }
-
   - name: a node that has left the controller is judged by its shards
     interval: 1m
     input_series:

@@ -50,11 +50,10 @@ groups:
             ({{ $labels.cause }}), and sends its clients to the other nodes
 
       - alert: RaftKvShardsDown
-        # Counting leaders also finds a shard without any running copy. Nodes before release 0.10.0 report no count.
+        # Counting leaders also finds a shard without any running copy.
         expr: >-
           max by (job, cluster) (raftkv_shards{job="raftkv"})
           - sum by (job, cluster) (raftkv_shards_led{job="raftkv"}) > 0
-          unless on (job, cluster) (etcd_server_has_leader{job="raftkv"} unless raftkv_shards{job="raftkv"})
         for: 1m
         labels: { severity: critical }
         annotations:

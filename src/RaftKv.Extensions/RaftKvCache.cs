@@ -12,7 +12,7 @@ namespace RaftKv.Extensions;
 /// </summary>
 /// <remarks>
 /// A value begins with 8 bytes: its absolute expiration in milliseconds since 1970, or 0 if it has no lease.
-/// Programs of earlier releases share this format, and it has no room to say that an entry does not slide. An even id
+/// This format has no room to say that an entry does not slide. An even id
 /// of its lease says that, because the store itself chooses only odd ones.
 /// </remarks>
 internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider clock) : IDistributedCache

@@ -108,7 +108,7 @@ public abstract class Scenario
     /// <summary>Names a setting that a user has put outside its range; null if there is none.</summary>
     internal virtual string? ProblemOf(ScenarioSettings settings) => null;
 
-    /// <summary>Converts the settings of a schedule that an earlier release has written.</summary>
+    /// <summary>Converts the settings of a saved schedule to today's.</summary>
     internal virtual void Convert(System.Text.Json.Nodes.JsonObject settings)
     {
     }

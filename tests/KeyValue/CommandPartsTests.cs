@@ -1,6 +1,5 @@
 using System.Buffers;
 using RaftKv.Consensus;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.KeyValue.Tests;
@@ -10,7 +9,7 @@ public sealed class CommandPartsTests
 {
     private const int UsersBytes = 10_000;
     private static readonly KvKey _users = "\0raftkv/users";
-    private static readonly CommandParts _record = new() { Protocol = ProtocolVersions.WithParts };
+    private static readonly CommandParts _record = new() { Protocol = RecordedFormat.First };
 
     private readonly KvStateMachine _store = new(new KvOptions());
     private readonly ClientId _session;

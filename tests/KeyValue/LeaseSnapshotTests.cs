@@ -1,6 +1,5 @@
 using System.Buffers;
 using RaftKv.CoreRigs;
-using RaftKv.Wire;
 using Xunit;
 using static RaftKv.CoreRigs.KvCommands;
 
@@ -27,7 +26,7 @@ public sealed class LeaseSnapshotTests
         _ofOlderRelease = _rig.Snapshot;
         _rig.Apply(new KvCommand(KvRequest.ExpireLeases, default, new(1), new(1))
         {
-            Parts = new() { Protocol = ProtocolVersions.WithParts },
+            Parts = new() { Protocol = RecordedFormat.First },
         });
     }
 

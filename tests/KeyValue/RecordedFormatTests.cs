@@ -1,4 +1,3 @@
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.KeyValue.Tests;
@@ -9,14 +8,9 @@ public sealed class RecordedFormatTests
     /// <summary>The flags of a command's parts that release 0.4.0 accepts.</summary>
     private const int PartsOfRelease4 = 0b1111;
 
-    [Fact]
-    public void The_store_knows_the_protocol_versions_of_the_network() => Assert.Equal(
-        (ProtocolVersions.WithSharedRenewals, ProtocolVersions.WithCheckedTimers),
-        (RecordedFormat.Newest, RecordedFormat.OfCheckedRecords));
-
     [Theory]
-    [InlineData(ProtocolVersions.WithParts, true)]
-    [InlineData(ProtocolVersions.WithCheckedTimers, false)]
+    [InlineData(RecordedFormat.First, true)]
+    [InlineData(RecordedFormat.OfCheckedRecords, false)]
     public void Release_0_4_0_can_read_only_its_own_record(int protocol, bool isReadable)
     {
         var bytes = RecordOf(protocol);

@@ -19,7 +19,7 @@ internal sealed class Sources
         """;
 
     /// <summary>Generated code, and adapters for old names.</summary>
-    private static readonly string[] _leftOut = ["bin", "obj", "Compatibility"];
+    private static readonly string[] _leftOut = ["bin", "obj", "OldFormats"];
 
     private readonly List<SemanticModel> _files = [];
 

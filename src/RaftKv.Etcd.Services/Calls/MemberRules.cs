@@ -72,7 +72,6 @@ internal sealed class MemberRules(Store store, UserRules users)
         var channels = new MemberChannels(store.Node, GroupId.First);
         var status = await channels.AskStatusAsync(learner, Raft.Options.MemberCallTimeout);
         // Clients repeat a promotion after this error. A learner commits a snapshot long before it has loaded it.
-        // One of 0.11.0 does not tell its condition.
         if (status is not { Condition: MemberCondition.Current } || status.Applied.Value + 1 < needed)
             throw Failures.LearnerNotInSync();
     }

@@ -22,7 +22,6 @@ internal static partial class BcryptHashes
     public static bool IsValid(byte[] hash) => Form().IsMatch(Encoding.Latin1.GetString(hash));
 
     /// <summary>The password with a hash. As in etcd, nothing matches a hash that is not valid.</summary>
-    /// <remarks>A member of an older release takes it for one round of its own hash, and refuses the login.</remarks>
     public static Password ToPassword(byte[] hash) =>
         new() { Hash = ByteString.CopyFrom(hash), IsBcrypt = IsValid(hash), Iterations = 1 };
 

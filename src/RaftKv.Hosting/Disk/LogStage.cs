@@ -21,7 +21,7 @@ internal sealed class LogStage(string data, string log)
     private const string NameInLog = "stage";
     private const int Digits = 16;
 
-    /// <summary>The stage of a directory without the file: a new one, or one of release 0.3.0.</summary>
+    /// <summary>The stage of a directory without the file: a new one, or one that is older than the file.</summary>
     private static readonly string _first = new('0', 2 * Digits);
 
     private readonly string _dataFile = Path.Combine(data, NameInData);

@@ -61,7 +61,7 @@ internal sealed record SweepResult
     /// <summary>How many seeds reached each rare situation. Empty if the seeds did not look for them.</summary>
     public OrderedDictionary<string, int> Situations { get; init; } = [];
 
-    /// <summary>How often each kind of fault has struck. Empty in the results of releases before 0.5.0.</summary>
+    /// <summary>How often each kind of fault has struck. A saved result may lack this.</summary>
     public OrderedDictionary<string, long> Faults { get; init; } = [];
 
     /// <summary>In how many seeds each condition was true that must be true in some; null: there is none.</summary>

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
-using RaftKv.Sim.Compatibility;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
@@ -85,9 +84,9 @@ internal sealed record ScheduleFile
             else if (format != ThisFormat)
                 throw new InvalidDataException($"{path} has format {format}; this program reads {ThisFormat}.");
             if (content["programs"] is JsonObject options)
-                FormerRules.Convert(options);
+                FormerProgramOptions.Convert(options);
             var read = content.Deserialize<ScheduleFile>(ScheduleJson.Options)!;
-            // On Windows, release 0.4.0 wrote backslashes.
+            // A file from Windows may have backslashes.
             var programs = read.Programs?.WithPaths(each => Path.GetFullPath(each.Replace('\\', '/'), FolderOf(path)));
             if (programs is not null)
                 scenario = new ProgramScenario(programs, scenario.Command);

@@ -16,7 +16,7 @@ internal sealed class Incidents(IReadOnlyCollection<PlannedIncident>? plan = nul
     /// that clients were waiting to start.
     /// </summary>
     /// <remarks>
-    /// In the schedules of releases up to 0.7.0, two kinds of faults may share a lane, and so their numbers. Each
+    /// In a saved schedule, two kinds of faults may share a lane, and so their numbers. Each
     /// number is listed once. Otherwise the minimizer would remove one of the two, and the other would bring it back.
     /// </remarks>
     public IReadOnlyList<PlannedIncident> Recorded =>

@@ -187,7 +187,7 @@ internal static class SeedChecks
 
     public static SeedCheck Protocol { get; } = new(
         "the protocol", "PortTap.cs",
-        "A node answers each request once, welcomes no stranger, and sends an older release only what that can read")
+        "A node answers each request once, and welcomes no stranger")
     {
         DrawnBy = _inspected,
     };

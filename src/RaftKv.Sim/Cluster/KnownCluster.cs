@@ -131,27 +131,17 @@ internal sealed class KnownCluster
         _founding = founding;
     }
 
-    /// <summary>The members can read a new entry, whatever release they run.</summary>
+    /// <summary>A member that runs the last release can read a new entry.</summary>
     /// <remarks>A member that is older than the recorded protocol has joined later, and is refused.</remarks>
     public void RequireReadable(string replica, in LogEntry entry, IEnumerable<Member> readers, int recorded)
     {
-        if (entry.Kind == EntryKind.Configuration && ConfigurationCodec.TryDecode(entry.Data.Span, out var members)
-            && members.HasNotes && AllNodes.Exists(node => node.Protocol < ProtocolVersions.WithNotes))
-            throw Promise.Upgrade.Broken($"{replica} writes notes about the members in entry {entry.Index}");
-        if (entry.Kind != EntryKind.Command || Nodes.Count == 0 || !AllNodes.Exists(IsOlder))
+        if (entry.Kind != EntryKind.Command || recorded > Machine.LastProtocol || !AllNodes.Exists(IsOlder))
             return;
-        if (OldestOf(readers) is not { } oldest || !IsOlder(oldest))
-            return;
-        var (needed, reason) = ReleasedCommand.OldestReaderOf(entry.Data.Span);
-        if (needed <= Math.Max(oldest.Protocol, recorded))
-            return;
-        // A majority may begin the history without a member that it has never met.
-        if (needed == ProtocolVersions.WithHistory
-            && (Groups[0].HasHistory || AllNodes.Exists(node => node.Protocol >= needed)))
+        if (ReleasedCommand.WhyUnreadable(entry.Data.Span) is not { } reason || OlderAmong(readers) is not { } older)
             return;
         throw Promise.Upgrade.Broken(
-            $"{replica} writes {KvCommand.Decode(entry.Data).Request} in entry {entry.Index}, but {oldest.Address} has "
-            + $"protocol {oldest.Protocol} and cannot read {reason}; an upgrade gate must wait for protocol {needed}");
+            $"{replica} writes {KvCommand.Decode(entry.Data).Request} in entry {entry.Index}, but {older.Address} has "
+            + $"protocol {older.Protocol} and cannot read {reason}; the command must wait for a newer version");
     }
 
     /// <summary>Whether a running node votes in the first group.</summary>
@@ -162,8 +152,6 @@ internal sealed class KnownCluster
 
     private static bool IsOlder(Machine node) => node.Protocol < ProtocolVersions.Supported.Newest;
 
-    /// <summary>The machine with the oldest release among those that run a member.</summary>
-    private Machine? OldestOf(IEnumerable<Member> members) => AllNodes
-        .Where(node => members.Any(member => ReplicaId.NodeOf(member.Id).Value == node.Id))
-        .MinBy(node => node.Protocol);
+    private Machine? OlderAmong(IEnumerable<Member> members) =>
+        AllNodes.Find(node => IsOlder(node) && members.Any(member => ReplicaId.NodeOf(member.Id).Value == node.Id));
 }

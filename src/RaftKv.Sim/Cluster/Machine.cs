@@ -73,7 +73,12 @@ internal sealed class Machine
     public SimStorage Disk => (SimStorage)Host.Storage;
 
     /// <summary>The newest protocol version of the installed release.</summary>
-    public int Protocol { get; set; } = ProtocolVersions.Supported.Newest;
+    public int Protocol { get; set => field = Math.Max(value, LastProtocol); } = NewestProtocol;
+
+    /// <summary>The protocol version of the last release. It stands for any older one in a saved schedule.</summary>
+    public static int LastProtocol => ProtocolVersions.Supported.Oldest;
+
+    public static int NewestProtocol => ProtocolVersions.Supported.Newest;
 
     /// <summary>How the node treats an empty directory. Once a founder has run, it must find its data.</summary>
     public FirstStart FirstStart { get; set; } = FirstStart.Refused;

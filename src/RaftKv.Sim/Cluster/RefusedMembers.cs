@@ -8,7 +8,7 @@ internal static class RefusedMembers
 {
     /// <summary>Whether a running member of a leader's group need not catch up.</summary>
     public static bool IsRefused(this SimCluster cluster, KvServer member, KvServer leader) =>
-        IsTooSmall(member, leader) || IsTooOld(cluster, member, leader) || HasMissedItsIncarnation(cluster, member);
+        IsTooSmall(member, leader) || HasMissedItsIncarnation(cluster, member);
 
     /// <summary>Whether any group has such a member. Its leader then goes on trying, and never comes to rest.</summary>
     public static bool HasRefusedMember(this SimCluster cluster) => (
@@ -23,12 +23,6 @@ internal static class RefusedMembers
     private static bool IsTooSmall(KvServer member, KvServer leader) =>
         member.Node.Memory.LimitBytes < leader.Node.Memory.LimitBytes
         && leader.Node.Peers.LackOfMemory(member.Replica.Raft.Id, leader.Replica) is not null;
-
-    /// <summary>The seed may keep a learner on an older release than the cluster has recorded.</summary>
-    private static bool IsTooOld(SimCluster cluster, KvServer member, KvServer leader) =>
-        cluster.KeepsOlderRelease(member.Node.Options.Id.Value)
-        && !leader.Replica.Raft.Configuration.IsVoter(member.Replica.Raft.Id)
-        && member.Node.Options.Versions.Newest < cluster.Current.Groups[0].RecordedProtocol;
 
     /// <summary>
     /// Only the first group can replace a proposal of an incarnation that has lost. A founder that was removed from it

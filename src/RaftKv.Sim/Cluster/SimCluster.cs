@@ -145,17 +145,14 @@ internal sealed class SimCluster
         return cluster;
     }
 
-    /// <summary>Whether a server has an older release that nobody upgrades.</summary>
-    public bool KeepsOlderRelease(int id) => (_configuration.Raft.OlderServers >> id & 1) == 1;
-
     /// <summary>Creates a machine that no fault hits and no client knows.</summary>
     public Machine NewMachine(string address, int id)
     {
-        var isOlder = KeepsOlderRelease(id);
+        var isOlder = (_configuration.Raft.OlderServers >> id & 1) == 1;
         var machine = new Machine(_world, address, id, OptionsOf)
         {
             Protocol = _configuration.Operator?.FirstProtocol
-                ?? (isOlder ? ProtocolVersions.WithTraces : ProtocolVersions.Supported.Newest),
+                ?? (isOlder ? Machine.LastProtocol : Machine.NewestProtocol),
             LiveHeapBytes = _configuration.ClusterFaults.FullHeapEvery > TimeSpan.Zero ? 0 : null,
             IsMonitored = _configuration.Inspects,
             RestartPause = _configuration.ElectionTimeout * (_configuration.Operator is null ? 3 : 1),

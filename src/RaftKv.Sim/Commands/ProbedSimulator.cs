@@ -39,7 +39,7 @@ internal sealed class ProbedSimulator : AssemblyLoadContext
         Places =
         [
             .. sources.Select(source => source[rootLength..].Replace('\\', '/')).Select((name, place) =>
-                isStatic[place] || name.Contains("/Compatibility/", StringComparison.Ordinal) ? null : name),
+                isStatic[place] || name.Contains("/OldFormats/", StringComparison.Ordinal) ? null : name),
         ];
     }
 

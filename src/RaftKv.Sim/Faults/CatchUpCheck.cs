@@ -31,8 +31,7 @@ internal sealed class CatchUpCheck(SimWorld world, SimCluster cluster, LargeStor
         store.RestartWithSmallLog();
         var follower = Swarm.Pick(world.Choose, "follower", [.. store.Members.Where(store.CanSpare)]);
         var replica = store.ServerOn(follower)!.Replica;
-        // A leader may refuse a learner of an older release.
-        var awaitsVote = world.Choose.Choose("learner", 2) == 1 && !cluster.KeepsOlderRelease(follower.Id);
+        var awaitsVote = world.Choose.Choose("learner", 2) == 1;
         store.StartWriter(store.Members.Where(member => member != follower));
         cluster.SetLinks(follower.Host, isUp: false);
         // This leader would keep all entries for the follower. The next one has never heard it.

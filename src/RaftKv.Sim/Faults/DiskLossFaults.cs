@@ -14,7 +14,7 @@ namespace RaftKv.Sim.Faults;
 /// administrator replaces it with a new server, and retries each step until it succeeds.
 /// </summary>
 internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, configuration.HasOwnLanes ? Lanes.Cluster.DiskLoss : Lanes.Former.DiskLoss)
+    : FaultInjector(world, Lanes.Cluster.DiskLoss)
 {
     /// <summary>Flips a bit in the log of a node that has run, and starts the node again.</summary>
     public static void DamageLog(SimWorld world, SimCluster cluster, Machine victim, IDecisions choose)

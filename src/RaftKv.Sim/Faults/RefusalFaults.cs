@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Faults;
 /// faults, so the checks can say who must lead afterwards, and how soon.
 /// </summary>
 internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, configuration.HasOwnLanes ? Lanes.Cluster.Refusals : Lanes.Former.Refusals)
+    : FaultInjector(world, Lanes.Cluster.Refusals)
 {
     private readonly TimeSpan _timeout = configuration.ElectionTimeout;
 
@@ -105,7 +105,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
         var leader = machine.Member.Id;
         var raft = machine.Options.Replica.Raft;
         var terms = cluster.Checks.LedTerms;
-        if (!raft.LeaseReads && !cluster.KeepsOlderRelease(machine.Id))
+        if (!raft.LeaseReads)
             return;
         Later((_timeout - raft.HeartbeatInterval) / 2, () =>
         {
@@ -120,7 +120,7 @@ internal sealed class RefusalFaults(SimWorld world, SimCluster cluster, SeedConf
         var mayHurry = Everybody(raft => raft.Options.CheckQuorum);
         leader.Crash(isPowerLoss: false);
         Later(_timeout * 2, leader.Start);
-        if (!mayHurry || configuration.Raft.LeaseReads || configuration.Raft.OlderServers != 0)
+        if (!mayHurry || configuration.Raft.LeaseReads)
             return;
         // No election time-out has ended by then. A split vote needs one, so a candidate is enough.
         Later(_timeout / 2, () =>

@@ -52,7 +52,6 @@ internal sealed class SeedFaults
             new LongTurnFaults(world, cluster, configuration),
             new LateApplyFaults(world, cluster, configuration),
             new SlowReadFaults(world, cluster, configuration),
-            new SlowLeaderFaults(world, cluster, configuration),
             heap,
             new MemoryPressureFaults(world, cluster, configuration),
             new PoorLinkFaults(world, cluster, configuration),

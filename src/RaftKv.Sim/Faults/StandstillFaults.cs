@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Faults;
 /// processes reach an age of 2³¹ ms, which does not fit into 32 bits.
 /// </summary>
 internal sealed class StandstillFaults(SimWorld world, SimCluster cluster, SeedConfiguration configuration)
-    : FaultInjector(world, configuration.HasOwnLanes ? Lanes.Cluster.Standstill : Lanes.Former.Standstill)
+    : FaultInjector(world, Lanes.Cluster.Standstill)
 {
     private static readonly TimeSpan _overflow = TimeSpan.FromMilliseconds(1L << 31);
 

@@ -6,8 +6,8 @@ using RaftKv.Wire;
 namespace RaftKv.Sim.Faults;
 
 /// <summary>
-/// Gives each machine a release of its own, and upgrades it at any time, whatever else happens. The cluster may have to
-/// refuse an added machine until then.
+/// Lets some machines begin with the last release, and upgrades each at any time, whatever else happens. Some are
+/// rolled back afterwards, and upgraded again.
 /// </summary>
 internal sealed class Upgrades : FaultInjector
 {
@@ -22,8 +22,7 @@ internal sealed class Upgrades : FaultInjector
     {
         _cluster = cluster;
         _configuration = configuration;
-        var oldest = configuration.ClusterFaults.UpgradesFrom;
-        if (oldest == 0 || oldest >= _newest)
+        if (configuration.ClusterFaults.UpgradesFrom == 0)
             return;
         _older.AddRange(cluster.Machines.Where(InstallOlder));
         cluster.MachineAdded += machine =>
@@ -34,7 +33,7 @@ internal sealed class Upgrades : FaultInjector
 
         bool InstallOlder(Machine machine)
         {
-            machine.Protocol = oldest + Choose.Choose("release", _newest - oldest + 1);
+            machine.Protocol = Choose.Choose("release", 3) == 0 ? _newest : Machine.LastProtocol;
             return machine.Protocol < _newest;
         }
     }
@@ -69,18 +68,35 @@ internal sealed class Upgrades : FaultInjector
     private void UpgradeLater(Machine machine)
     {
         var downtime = Choose.Exponential("downtime", _configuration.ElectionTimeout / 2);
-        var delay = Choose.Between("time", default, _configuration.Faults.Duration - World.Now);
-        Later(delay, () => Upgrade(machine, downtime));
+        Later(RandomRest(), () =>
+        {
+            Upgrade(machine, downtime);
+            if (World.Now < _configuration.Faults.Duration && Choose.Choose("rolls back", 3) == 0)
+                Later(RandomRest(), () => RollBack(machine, downtime));
+        });
     }
 
-    private void Upgrade(Machine machine, TimeSpan downtime)
+    private TimeSpan RandomRest() => World.Now < _configuration.Faults.Duration
+        ? Choose.Between("time", default, _configuration.Faults.Duration - World.Now)
+        : TimeSpan.Zero;
+
+    private void RollBack(Machine machine, TimeSpan downtime)
     {
-        if (machine.Protocol == _newest)
+        Install(machine, Machine.LastProtocol, downtime);
+        UpgradeLater(machine);
+    }
+
+    private void Upgrade(Machine machine, TimeSpan downtime) => Install(machine, _newest, downtime);
+
+    private void Install(Machine machine, int protocol, TimeSpan downtime)
+    {
+        if (machine.Protocol == protocol)
             return;
         var host = machine.Host;
+        var change = protocol == _newest ? "upgraded" : "rolled back";
         World.Scheduler.Record(
-            null, TraceKind.Fault, host.Index, 0, $"{host} is upgraded from protocol {machine.Protocol}");
-        machine.Protocol = _newest;
+            null, TraceKind.Fault, host.Index, 0, $"{host} is {change} from protocol {machine.Protocol}");
+        machine.Protocol = protocol;
         if (!host.IsRunning)
             return;
         host.Crash(isPowerLoss: false);

@@ -185,9 +185,8 @@ internal sealed class BackupProcedures
         var old = before.Except([newest, .. unknown])
             .Where(name => _names.TryGetValue(name, out var of) && (of.Cluster, of.Group) == (cluster, group))
             .OrderByDescending(name => _names[name].At).Skip(keep - 1).ToHashSet();
-        // A cluster that an older release has founded gets its incarnation late, and so does a recovered one.
-        var isAlwaysKnown = _site.Configuration.Operator!.FirstProtocol == ProtocolVersions.Supported.Newest
-            && cluster.Groups[cluster.Stores.First()].FirstState is null;
+        // A recovered cluster gets its incarnation late.
+        var isAlwaysKnown = cluster.Groups[cluster.Stores.First()].FirstState is null;
         Promise.Keep.Require(
             isAlwaysKnown ? old.SetEquals(deleted) : old.IsSupersetOf(deleted),
             $"--keep {keep} after {newest} deletes [{string.Join(", ", deleted)}], not [{string.Join(", ", old)}]");

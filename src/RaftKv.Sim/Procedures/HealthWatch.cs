@@ -20,9 +20,8 @@ internal sealed class HealthWatch
         _site = site;
         _host = site.World.AddNode("monitor", _ => { });
         _host.Start();
-        var lane = site.Configuration.HasOwnLanes ? Lanes.Cluster.HealthProbes : Lanes.Former.HealthProbes;
         Monitor = new RepeatedOperation(
-            site.World, lane, "readyz", _host, TimeSpan.FromMilliseconds(500), MonitorAsync);
+            site.World, Lanes.Cluster.HealthProbes, "readyz", _host, TimeSpan.FromMilliseconds(500), MonitorAsync);
     }
 
     /// <summary>Asks any node now and then, as a load balancer does.</summary>

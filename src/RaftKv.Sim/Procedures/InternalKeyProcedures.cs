@@ -36,12 +36,12 @@ internal sealed class InternalKeyProcedures(Site site)
                 : clerk.For(ShardMap.ControllerOf(GroupId.First))).ExecuteAsync(write).AsTask());
         }
 
-        if (!isSharded && site.Often("earlier release"))
+        if (!isSharded && site.Often("old entry"))
             Overwrite();
         return true;
     }
 
-    /// <summary>Proposes a put without a check, as the leader of an earlier release does.</summary>
+    /// <summary>Proposes a put without a check, as stored logs may have one.</summary>
     private static async Task OverwriteAsync(KvServer server)
     {
         var opened = await server.ProposeAsync(new(KvRequest.OpenSession, default, new(1), new(1)));
@@ -65,7 +65,7 @@ internal sealed class InternalKeyProcedures(Site site)
     private void Overwrite()
     {
         site.Settle();
-        site.Say("finds that a leader of an earlier release has let a client overwrite the users");
+        site.Say("finds an old entry in which a client has overwritten the users");
         site.Cluster.LeaderOf(0)?.Machine.Post(OverwriteAsync);
         site.Settle();
         foreach (var node in site.Cluster.Nodes)

@@ -50,7 +50,7 @@ internal sealed class RestartProcedures(Site site)
             var hasShards = KnownCluster.ServersOf(node).Count() > 1;
             Shutdown(node);
             Site.Upgrade(node);
-            // Earlier releases have not stored the number of shards.
+            // A directory from before the file `layout` lacks the number of shards.
             node.Files.Delete(LayoutFile.Name);
             Site.Assign(node, cluster);
             if (!isFounder && hasShards && site.Often("forgets the option"))

@@ -55,12 +55,10 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
         return true;
     }
 
-    /// <summary>The members of the site's cluster agree on a life, also if an older release has begun it.</summary>
+    /// <summary>The members of the site's cluster agree on a life.</summary>
     private void RequireOneLife()
     {
         site.Settle();
-        if (site.Protocol < ProtocolVersions.WithIncarnations)
-            return;
         site.Insist("the agreement on a life", () =>
         {
             ulong[] lives =

@@ -37,16 +37,14 @@ internal sealed class BottleneckSimulation(ScenarioRun run, SeedConfiguration co
         if (rig.HasNarrowLinks && configuration.SideGroups == 0)
             new CopyCheck(rig).Run();
         // The heartbeats of side groups would take too much of this check's link.
-        if (rig.Settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false }
-            && configuration.SideGroups == 0)
+        if (rig.Settings.Place == BottleneckPlace.MemberLinks && configuration.SideGroups == 0)
             new LongWriteCheck(rig).Run();
         if (rig.Settings.Place == BottleneckPlace.MemberLinks)
             new LatencyCheck(rig).Run();
         if (!rig.HasNarrowLinks && rig.Client is EtcdLoadClient client)
             new StallCheck(rig, client).Run();
         new FullLoadCheck(rig).Run();
-        // An older follower takes entries of this length for silence.
-        if (rig.Settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false })
+        if (rig.Settings.Place == BottleneckPlace.MemberLinks)
             new CrowdCheck(rig).Run();
         new OverloadCheck(rig).Run();
     }

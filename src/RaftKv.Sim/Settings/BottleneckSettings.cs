@@ -39,9 +39,6 @@ internal sealed record BottleneckSettings
     /// <summary>Whether the backup or the snapshot crosses a long and wide link instead of the narrow one.</summary>
     public bool CopiesFromAfar { get; init; }
 
-    /// <summary>Whether the followers run a release that does not report the parts of a long message.</summary>
-    public bool HasOlderFollowers { get; init; }
-
     /// <summary>The time of each flush when the disks get slower than the election timeout.</summary>
     public TimeSpan SlowFlush { get; init; }
 
@@ -60,8 +57,7 @@ internal sealed record BottleneckSettings
             choose, "place",
             [(2, BottleneckPlace.ClientLinks), (3, BottleneckPlace.MemberLinks), (3, BottleneckPlace.Disks)]);
         var settings = place == BottleneckPlace.Disks ? DrawDisks(choose, timeout) : DrawLinks(choose, place);
-        var hasSideGroups = settings is { Place: BottleneckPlace.MemberLinks, HasOlderFollowers: false }
-            && choose.Choose("side groups", 4) == 0;
+        var hasSideGroups = place == BottleneckPlace.MemberLinks && choose.Choose("side groups", 4) == 0;
         var defaults = new RaftOptions { Id = new NodeId(1) };
         return new SeedChoices(timeout)
         {
@@ -99,8 +95,7 @@ internal sealed record BottleneckSettings
         var client = place == BottleneckPlace.ClientLinks ? BottleneckClient.Clerk : DrawClient(choose);
         // A forwarded write crosses two links. Several writes must fill both, and still meet their deadline.
         var isForwarded = client == BottleneckClient.EtcdAtFollower;
-        var hasOlderFollowers = client == BottleneckClient.EtcdAtLeader && Often(choose, "older followers");
-        var stepMs = choose.One<int>(hasOlderFollowers ? [100] : isForwarded ? [100, 600] : [100, 600, 2400], "step");
+        var stepMs = choose.One<int>(isForwarded ? [100, 600] : [100, 600, 2400], "step");
         var isPatient = Often(choose, "long deadline");
         // A queue in the client may outlast a lease, whose renewals pass it, or a deadline, which empties it.
         var queuesInClient = place == BottleneckPlace.ClientLinks;
@@ -115,10 +110,8 @@ internal sealed record BottleneckSettings
             Writers = writers,
             Connections = Math.Min(writers, Pick(choose, "connections", 1, 1, 4)),
             Deadline = TimeSpan.FromSeconds(isPatient ? 30 : 5),
-            // A leader joins the entries of a longer burst to long messages, which older followers do not report.
-            Burst = TimeSpan.FromSeconds(hasOlderFollowers ? 3 : choose.One(bursts)),
+            Burst = TimeSpan.FromSeconds(choose.One(bursts)),
             CopiesFromAfar = choose.Choose("far", 3) == 0,
-            HasOlderFollowers = hasOlderFollowers,
         };
     }
 

@@ -46,7 +46,6 @@ internal sealed record ClassSettings
     /// <summary>Whether one more version is deployed after the faults, which let few versions begin.</summary>
     public bool DeploysAtEnd { get; init; }
 
-    /// <returns>Null if the seed begins with release 0.3.0, which has classes, but no versions for them.</returns>
     public static ClassSettings? Draw(
         IDecisions choose, SeedKind? kind, ClusterFaultSettings faults, TimeSpan timePerNode, TimeSpan electionTimeout)
     {
@@ -56,7 +55,7 @@ internal sealed record ClassSettings
         var upgrades = deploys || kind == SeedKind.Operator;
         // A server that is removed before it has run takes a new id, and the faults know each machine by its first.
         var keepsFounders = faults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0 };
-        return faults.UpgradesFrom is > 0 and < ProtocolVersions.WithParts ? null : new ClassSettings
+        return new ClassSettings
         {
             FirstRelease = Pick(choose, "release", 0, 0, 1, 1, 1, 2),
             DeployEvery = deploys ? timePerNode / 5 : default,

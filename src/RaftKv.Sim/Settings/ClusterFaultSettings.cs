@@ -21,13 +21,13 @@ internal sealed record ClusterFaultSettings
     /// <summary>Mean time between long <see cref="Faults.TurnStalls"/>; zero: none.</summary>
     public TimeSpan StallsEvery { get; init; }
 
-    /// <summary>The oldest protocol that a founder may have; see <see cref="Faults.Upgrades"/>. 0: none.</summary>
+    /// <summary>Above 0 if founders may run the last release; see <see cref="Faults.Upgrades"/>.</summary>
     public int UpgradesFrom { get; init; }
 
     /// <summary>Mean time between slow links; zero: none.</summary>
     public TimeSpan SlowLinkEvery { get; init; }
 
-    /// <summary>True for long hangs without other faults, in the schedules of releases up to 0.7.0.</summary>
+    /// <summary>True for long hangs without other faults, in saved schedules.</summary>
     public bool OnlyDisksHang { get; init; }
 
     /// <summary>Mean time until one server loses its disk for good; zero: never.</summary>
@@ -92,9 +92,6 @@ internal sealed record ClusterFaultSettings
 
     /// <summary>Mean time between <see cref="Faults.SlowReadFaults"/>; zero: none.</summary>
     public TimeSpan SlowReadsEvery { get; init; }
-
-    /// <summary>The time of <see cref="Faults.SlowLeaderFaults"/>; zero: never. There are no other faults.</summary>
-    public TimeSpan SlowLeaderAfter { get; init; }
 
     /// <summary>Mean time between <see cref="Faults.FullHeapFaults"/>; zero: none.</summary>
     public TimeSpan FullHeapEvery { get; init; }

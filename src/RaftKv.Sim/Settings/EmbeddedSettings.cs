@@ -49,7 +49,7 @@ internal sealed record EmbeddedSettings
     /// <summary>Whether the programs pass <c>FirstStart.Founds</c> at every start. No seed wipes such a node.</summary>
     public bool KeepsFounds { get; init; }
 
-    /// <summary>Whether a release without incarnations founds the cluster, and is upgraded node by node.</summary>
+    /// <summary>Whether the last release founds the cluster, and is upgraded node by node.</summary>
     public bool BeginsOlder { get; init; }
 
     /// <summary>Draws a whole seed. The programs use only its general faults.</summary>
@@ -98,7 +98,7 @@ internal sealed record EmbeddedSettings
                 ? 1
                 : choose.One<int>(needsSeveral ? [2, 3] : [1, 2, 3], "groups"),
             KeepsFounds = Often(choose, "keeps Founds") && entry != EmbeddedEntry.HostedGroups,
-            BeginsOlder = choose.Choose("old release", 4) == 0 && entry != EmbeddedEntry.Class,
+            BeginsOlder = choose.Choose("old release", 4) == 0,
         };
     }
 }

@@ -169,10 +169,6 @@ internal sealed record FaultChoices
         // Fewer than three voters cannot survive a lost disk.
         var keepsThreeVoters = nodes >= 3 && !seed.ClientsChangeMembers;
         var diskLossAfter = keepsThreeVoters ? choose.One(DiskLossAfter) : 0;
-        var oldest = seed.HostsClass ? ProtocolVersions.WithAllKeys : ProtocolVersions.WithEtcdRules;
-        // Release 0.4.0 is the first with versions and timers for a class.
-        if (seed is { HostsClass: true, TestsServers: true } && choose.Choose("release with timers", 3) > 0)
-            oldest = ProtocolVersions.WithParts;
         var aimsAtPairs = choose.One(AimsAtPairs);
         var fullHeapEvery = choose.One(FullHeapEvery);
         // Aimed faults need a heap that can be full, even if it seldom fills up by chance.
@@ -205,7 +201,7 @@ internal sealed record FaultChoices
             RivalPercent = choose.One(RivalPercent),
             WaitsPerFault = choose.One(WaitsPerFault),
             AimedAt = Always.AimedAt | (choose.One(AimsAtMoments) ? DrawMoments(choose) : Moment.None),
-            UpgradesFrom = choose.One(Upgrades) ? oldest : 0,
+            UpgradesFrom = choose.One(Upgrades) ? ProtocolVersions.Supported.Oldest : 0,
             StandsStill = choose.One(StandsStill),
             ConnectsSlowly = choose.One(ConnectsSlowly),
             SilentProxyEvery = timeout * choose.One(SilentProxyEvery),

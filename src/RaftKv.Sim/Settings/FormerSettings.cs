@@ -2,17 +2,20 @@ using System.Text.Json.Nodes;
 
 namespace RaftKv.Sim.Settings;
 
-/// <summary>Settings in the schedules of earlier releases that the servers no longer have.</summary>
+/// <summary>Settings that saved schedules may have, and the simulator no longer knows.</summary>
 internal static class FormerSettings
 {
     private static readonly string[] _names =
     [
-        // The budgets of 0.3.0. Sizes.SliceWork does their job.
+        // Separate budgets of a turn. Sizes.SliceWork does their job.
         "snapshotStepKeys", "watchesPerTurn", "replyBytesPerTurn", "deletedPerTurn", "keysPerTurn", "revisionsPerTurn",
         "bytesPerTurn",
 
-        // The time for which 0.5.0 held renewals back.
+        // The time for which renewals were held back.
         "renewalWindow",
+
+        // These imitated an earlier simulator or server. All schedules run with today's.
+        "hasOwnLanes", "slowLeaderAfter", "hasOlderFollowers",
     ];
 
     public static void Remove(JsonObject settings)

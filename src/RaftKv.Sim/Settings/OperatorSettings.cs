@@ -67,14 +67,11 @@ internal sealed record OperatorSettings
         var hasEtcdClients = shards == 0 && choose.Choose("etcd's clients", 3) == 2;
         var hasUsers = shards == 0 && !hasEtcdClients && !usesEtcdFlags && choose.Choose("users", 3) == 2;
         var hasEveryOperation = hasUsers || (!hasEtcdClients && Often(choose, "every operation"));
-        var newest = ProtocolVersions.Supported.Newest;
-        // The first release with shards, users and the etcd API has this protocol.
-        var oldest = shards > 0 || hasEtcdClients || hasUsers ? ProtocolVersions.WithTraces : 1;
         var beginsOlder = choose.Choose("old release", 3) == 2;
         var electionTimeout = TimeSpan.FromMilliseconds(Pick(choose, "election time-out", 200, 300));
         // Some procedures need a quiet cluster. So half of the seeds have only the operator's own accidents.
         var isFaultFree = Often(choose, "calm");
-        var mayHostClass = shards == 0 && !(usesEtcdFlags || hasEtcdClients || hasEveryOperation || beginsOlder);
+        var mayHostClass = shards == 0 && !(usesEtcdFlags || hasEtcdClients || hasEveryOperation);
         var seed = new SeedChoices(electionTimeout)
         {
             Operator = new OperatorSettings
@@ -86,7 +83,7 @@ internal sealed record OperatorSettings
                 KeepsDirectories = true,
                 IsUntidy = Often(choose, "untidy"),
                 Procedures = shards > 0 || usesEtcdFlags ? 4 : 6,
-                FirstProtocol = beginsOlder ? oldest + choose.Choose("protocol", newest - oldest) : newest,
+                FirstProtocol = beginsOlder ? ProtocolVersions.Supported.Oldest : ProtocolVersions.Supported.Newest,
                 CommandFaultPercent = Pick(choose, "mishaps", 0, 50, 50, 75),
             },
             // kubeadm begins with one member.

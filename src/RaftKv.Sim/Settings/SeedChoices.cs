@@ -114,7 +114,6 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
         return new SeedConfiguration
         {
             Kind = Kind,
-            HasOwnLanes = true,
             Etcd = Etcd,
             Operations = Operations,
             Operator = Operator,
@@ -197,8 +196,7 @@ internal sealed record SeedChoices(TimeSpan ElectionTimeout)
             LeaseReads = hasReadLeases,
             ClockDriftPercent = choose.One(ClockDriftPercent),
             WithoutLeases = choose.Servers(WithoutLeases),
-            // Their release has no classes.
-            OlderServers = HostsClass ? 0 : choose.Servers(OlderServers),
+            OlderServers = choose.Servers(OlderServers),
         };
     }
 

@@ -18,9 +18,6 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsCrossed { get; init; }
 
-    /// <summary>False in the schedules of releases up to 0.7.0, which use <see cref="World.Lanes.Former"/>.</summary>
-    public bool HasOwnLanes { get; init; }
-
     public required int Nodes { get; init; }
 
     /// <summary>Other groups on the same servers; see <c>SideGroup</c>.</summary>

@@ -23,7 +23,7 @@ internal enum SeedKind
     Refusals,
     SlowConnects,
 
-    // Only the schedules of releases up to 0.7.0 have these.
+    // Only saved schedules have these.
     HangingDisk,
     SlowLeader,
 }

@@ -25,6 +25,7 @@ internal sealed class AdministrationCalls(TimeProvider time, ClerkOptions option
     /// <summary>Explains why a question to one server has brought no answer.</summary>
     public static ClerkException FailureOf(RpcResult result) => result switch
     {
+        { IsServerTooOld: true } => new ClerkRefusedException(result.Reason!) { IsServerTooOld = true },
         { Outcome: RpcOutcome.Refused or RpcOutcome.Rejected } or { Reply: not null } =>
             new ClerkRefusedException(result.Reason ?? result.Reply!.Detail ?? $"it answered {result.Reply.Status}"),
         _ => new ClerkUnavailableException(result.Reason!) { TlsFault = result.TlsFault },

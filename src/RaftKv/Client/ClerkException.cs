@@ -7,6 +7,9 @@ public abstract class ClerkException(string message, Exception? inner) : Excepti
 {
     /// <summary>Whether a server's status is unknown because of TLS.</summary>
     internal TlsFault TlsFault { get; init; }
+
+    /// <summary>Whether a server's status is unknown because its release is too old.</summary>
+    internal bool IsServerTooOld { get; init; }
 }
 
 /// <summary>

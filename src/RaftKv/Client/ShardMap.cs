@@ -32,8 +32,7 @@ public sealed record ShardMap(
     public const int MaxShards = ReplicaId.Limit - 1;
 
     /// <summary>
-    /// Why the leaders of shards have taken back parts of the last change; <see langword="null"/>: none has. Releases
-    /// before 0.5.0 ignore this.
+    /// Why the leaders of shards have taken back parts of the last change; <see langword="null"/>: none has.
     /// </summary>
     [JsonInclude]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -42,7 +41,7 @@ public sealed record ShardMap(
     /// <summary>The key of the map in the store of the controller.</summary>
     internal static KvKey Key { get; } = "shards";
 
-    /// <summary>The addresses of the nodes, each once. Earlier releases let two nodes have the same.</summary>
+    /// <summary>The addresses of the nodes, each once. In a stored map, two nodes may have the same.</summary>
     internal IEnumerable<string> Addresses => Nodes.Select(node => node.Address).Distinct();
 
     /// <summary>

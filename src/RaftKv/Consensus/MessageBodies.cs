@@ -97,8 +97,7 @@ public readonly record struct AppendReply(
     internal TimeSpan Promise { get; init; }
 
     /// <summary>
-    /// How much of its snapshot, or else of the committed entries, a member that is behind has yet to apply. It is 0
-    /// for a voter of 0.11.0, and for any member of an older release.
+    /// How much of its snapshot, or else of the committed entries, a member that is behind has yet to apply.
     /// </summary>
     internal int UnappliedKilobytes { get; init; }
 

@@ -149,7 +149,8 @@ internal sealed class ClusterStatus(int shard = 0)
             .Union(Stuck)
             .Select(NodeOf).Order().Select(id => id.Name),
         // Such a node cannot say it itself, because the handshake fails.
-        .. _answers.Where(HasBadCertificate).Select(answer => answer.Address),
+        .. _answers.Where(answer => HasBadCertificate(answer) || answer.Failure is { IsServerTooOld: true })
+            .Select(answer => answer.Address),
     ];
 
     /// <summary>

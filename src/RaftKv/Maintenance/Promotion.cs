@@ -15,7 +15,7 @@ internal sealed class Promotion(Clerk clerk, NodeId node, TextWriter progress)
 
     private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(2);
 
-    private readonly Queue<(long? Figure, string? Text)> _answers = [];
+    private readonly Queue<long?> _answers = [];
     private long _reportedAt = clerk.Time.GetTimestamp();
     private string? _reported;
     private long? _advancedAt;
@@ -78,14 +78,12 @@ internal sealed class Promotion(Clerk clerk, NodeId node, TextWriter progress)
 
     private void NoteAdvance(KvReply busy)
     {
-        // A leader before 0.12.0 has the figure only in its text.
-        var answer = (busy.CatchUp, busy.CatchUp is null ? busy.Detail : null);
-        if (_answers.Contains(answer))
+        if (_answers.Contains(busy.CatchUp))
             return;
         if (_answers.Count > 0)
             _advancedAt = clerk.Time.GetTimestamp();
         if (_answers.Count == RememberedAnswers)
             _answers.Dequeue();
-        _answers.Enqueue(answer);
+        _answers.Enqueue(busy.CatchUp);
     }
 }

@@ -203,7 +203,7 @@ internal static class StoreBackup
         if (backup.Shards > 0)
             placement ??= new RestorePlacement(await VerifyAsync(backup, inspect: null, options.KeyValue), founders);
         var controllerBump = StoreRestart.ControllerBump(backup.MapVersion, revisionBump);
-        // Without a map, the first leader gives all shards to all nodes. Older releases restore the same cluster then.
+        // Without a map, the first leader gives all shards to all nodes.
         var map = placement is { IsEverywhere: false } ? placement.ToMap(controllerBump + 1).Encode() : null;
         var founding = ClusterBackup.FoundingOf(
             founders, backup.Parts.Select(part => part.Snapshot), revisionBump, isEdited: edit is not null, map);

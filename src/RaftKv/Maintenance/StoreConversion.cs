@@ -112,7 +112,7 @@ internal sealed class StoreConversion : IDisposable
         var voters = old.Members.Where(member => member.VotesInNew)
             .Select((voter, index) => new Member(new NodeId(index + 1), voter.Address, MemberRole.Voter));
         _members = new Configuration(voters, founding: old.Founding);
-        // This gives revisions to the keys of the first release.
+        // This gives revisions to keys that were stored without history.
         _source.State.BeginHistory();
         foreach (var entry in _source.State.Store.InKeyOrder())
             Note(entry);

@@ -228,11 +228,14 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
 
     private void Refused(string reason)
     {
+        var isTooOld = reason.StartsWith(RpcIdentity.NoCommonVersion, StringComparison.Ordinal);
+        if (isTooOld)
+            reason = $"the server is older than RaftKv {ProtocolVersions.OldestRelease}; upgrade it to that first";
         // The dialler retries several times a second and gets the same refusal. Warn once.
         if (reason != _warnedOf)
             RpcLog.RefusedBy(_logger, _address, reason);
         _warnedOf = reason;
-        Fail(reason, RpcOutcome.Refused);
+        Fail(reason, RpcOutcome.Refused, isTooOld: isTooOld);
     }
 
     private void Welcomed(Welcome welcome)
@@ -273,13 +276,13 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
 
     private void Fail(
         string reason, RpcOutcome outcome = RpcOutcome.NotSent, bool isNotListening = false,
-        TlsFault tlsFault = TlsFault.None)
+        TlsFault tlsFault = TlsFault.None, bool isTooOld = false)
     {
         if (IsReady)
             outcome = RpcOutcome.ConnectionLost;
         Reset();
         _retryAt = Deadline.After(_platform.Time, _backoff.Next());
-        _lastFailure = RpcResult.Failed(outcome, reason) with { TlsFault = tlsFault };
+        _lastFailure = RpcResult.Failed(outcome, reason) with { TlsFault = tlsFault, IsServerTooOld = isTooOld };
         RpcLog.ConnectionFailed(_logger, _address, reason);
         (IsNotListening, _failedAt) = (isNotListening, _platform.Time.GetTimestamp());
         _owner.Lost(_lastFailure);

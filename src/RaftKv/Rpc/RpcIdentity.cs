@@ -9,6 +9,9 @@ namespace RaftKv.Rpc;
 /// <param name="Address">The server's address; empty for a client.</param>
 internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address = "")
 {
+    /// <summary>The first words to a dialler that is too new. A refusal has no code, so they must not change.</summary>
+    public const string NoCommonVersion = "there is no common protocol version";
+
     /// <summary>
     /// A fingerprint that distinguishes clusters of the same name, see <see cref="Configuration.Founding"/>; 0 if it is
     /// unknown.
@@ -95,12 +98,16 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     public bool HasOtherIncarnation(Hello hello) =>
         hello.Incarnation != 0 && AreForeign(Incarnation?.Invoke() ?? 0, hello.Incarnation);
 
+    /// <summary>Whether a dialler speaks only protocol versions that this side no longer has.</summary>
+    public bool IsTooOld(Hello hello) => hello.Versions.Newest < Versions.Oldest;
+
     /// <summary>Why a server with this identity refuses a dialler; <see langword="null"/> if it does not.</summary>
     public Refusal? WhyRefuse(Hello hello)
     {
+        if (IsTooOld(hello))
+            return new Refusal(TooOld(hello.From));
         if (Versions.CommonWith(hello.Versions) is null)
-            return new Refusal(
-                $"there is no common protocol version: {Node} supports {Versions}, the dialler {hello.Versions}");
+            return new Refusal($"{NoCommonVersion}: {Node} supports {Versions}, the dialler {hello.Versions}");
         if (hello.ClusterId != ClusterId)
             return new Refusal(
                 $"{Node} does not belong to cluster '{hello.ClusterId}'",
@@ -123,4 +130,10 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
             return new Refusal(unfit);
         return hello.From == Node ? new Refusal($"{Node} is this server's own id") : null;
     }
+
+    private string TooOld(NodeId dialler) =>
+        $"{Node} needs RaftKv {ProtocolVersions.OldestRelease} or later, and "
+        + (dialler == NodeId.None
+            ? "the client is older; update the packages of its program, or its copy of raftkv"
+            : $"{dialler} is older; upgrade {dialler} to {ProtocolVersions.OldestRelease} first");
 }

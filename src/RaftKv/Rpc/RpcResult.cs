@@ -46,6 +46,9 @@ internal readonly record struct RpcResult(RpcOutcome Outcome, KvReply? Reply, st
     /// <summary>Whether the connection has failed because of TLS.</summary>
     public TlsFault TlsFault { get; init; }
 
+    /// <summary>Whether the server runs a release that this side no longer supports.</summary>
+    public bool IsServerTooOld { get; init; }
+
     /// <summary>
     /// Whether the failure is no reason to try another server: the caller has gone, its time ended while the call
     /// advanced, or earlier calls fill the connection.

@@ -27,6 +27,7 @@ internal sealed class RpcServer : IDisposable
     {
         (Platform, Self, Options) = (platform, self, options);
         Logger = platform.Logging.CreateLogger<RpcServer>();
+        Outdated = new OutdatedClients(platform.Time);
         Refusals = new ThrottledWarnings(Logger, platform.Time, "Refused");
         Closings = new ThrottledWarnings(Logger, platform.Time, "Closed the connection from");
         Frames = new FrameWriter(options.MaxBodyBytes);
@@ -67,6 +68,9 @@ internal sealed class RpcServer : IDisposable
     internal RpcOptions Options { get; }
 
     internal ILogger Logger { get; }
+
+    /// <summary>The clients of this cluster that were refused for their release.</summary>
+    internal OutdatedClients Outdated { get; }
 
     /// <summary>Warns about diallers that have not been admitted.</summary>
     internal ThrottledWarnings Refusals { get; }

@@ -18,7 +18,7 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The most bytes of <see cref="MemoryUse.Keys"/> and <see cref="MemoryUse.History"/> together.</summary>
     public long StoreBytes => Percent(60);
 
-    /// <summary>The same for a node that may hold two states: one before 0.4.0, or the host of a class.</summary>
+    /// <summary>The same for a node that may hold two states, such as the host of a class.</summary>
     public long SmallStoreBytes => Percent(35);
 
     /// <summary>The largest class that keeps a second instance, see <c>ClassShadow</c>.</summary>

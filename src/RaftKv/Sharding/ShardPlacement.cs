@@ -93,7 +93,7 @@ internal static class ShardPlacement
     }
 
     /// <summary>Removes the replaced members whose addresses their successors need.</summary>
-    public static IReadOnlyList<MemberChange> Displacements(ShardMap map, int shard, Configuration members) =>
+    private static IReadOnlyList<MemberChange> Displacements(ShardMap map, int shard, Configuration members) =>
     [
         .. from member in members.Members
            where map.Nodes.All(node => node.Id != ReplicaId.NodeOf(member.Id).Value)

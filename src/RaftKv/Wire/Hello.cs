@@ -23,7 +23,7 @@ internal sealed record Hello(
     private static readonly MessageParser<Protocol.HelloReply> _reply =
         Protocol.HelloReply.Parser.WithDiscardUnknownFields(true);
 
-    /// <summary>Whether the dialling server belongs to a store with shards. Older releases do not say it.</summary>
+    /// <summary>Whether the dialling server belongs to a store with shards.</summary>
     public bool IsSharded { get; init; }
 
     /// <summary>Whether the dialling server is the host of a user's state machine.</summary>
@@ -32,10 +32,10 @@ internal sealed record Hello(
     /// <summary>The incarnation to which the dialler's node is bound; 0 if it is unknown.</summary>
     public ulong Incarnation { get; init; }
 
-    /// <summary>The memory limit of the dialling server; 0 if it has none, or runs an older release.</summary>
+    /// <summary>The memory limit of the dialling server; 0 if it has none.</summary>
     public long MemoryBytes { get; init; }
 
-    /// <summary>Whether the dialler forwards the calls of a member's etcd API. Older releases do not say it.</summary>
+    /// <summary>Whether the dialler forwards the calls of a member's etcd API.</summary>
     public bool IsEtcdApi { get; init; }
 
     /// <summary>How often a client wants a <see cref="ProgressReport"/>; zero: never.</summary>

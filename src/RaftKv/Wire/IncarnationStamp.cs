@@ -2,7 +2,7 @@ namespace RaftKv.Wire;
 
 /// <summary>
 /// The incarnation of a cluster, as the sender of a Raft message knows it. It takes the place of the frame's
-/// correlation number, which releases before 0.3.0 set to 0 and ignore.
+/// correlation number.
 /// </summary>
 /// <param name="Bits">The id of the incarnation, with two flags in its lowest bits.</param>
 internal readonly record struct IncarnationStamp(ulong Bits)

@@ -17,22 +17,22 @@ public readonly record struct ServiceId(ushort Value)
     /// <summary>The key-value store.</summary>
     internal static ServiceId KeyValue => new(3);
 
-    /// <summary>Empty messages by which a node tells its leaders that its heap is full. Since protocol 6.</summary>
+    /// <summary>Empty messages by which a node tells its leaders that its heap is full.</summary>
     internal static ServiceId FullHeap => new(8);
 
     /// <summary>The leader of a sharded store's controller tells the other nodes who its members are.</summary>
     internal static ServiceId ControllerMembers => new(12);
 
-    /// <summary>Nodes exchange their limits and the sizes of their shards. Since protocol 10.</summary>
+    /// <summary>Nodes exchange their limits and the sizes of their shards.</summary>
     internal static ServiceId ShardLoads => new(14);
 
-    /// <summary>Takes each <see cref="ArrivalReport"/>. Since protocol 8.</summary>
+    /// <summary>Takes each <see cref="ArrivalReport"/>.</summary>
     internal static ServiceId Arrivals => new(9);
 
-    /// <summary>Takes each <see cref="DiskReport"/>. Since protocol 10.</summary>
+    /// <summary>Takes each <see cref="DiskReport"/>.</summary>
     internal static ServiceId Reports => new(13);
 
-    /// <summary>Takes each <see cref="CommandMessage"/>. Since protocol 11.</summary>
+    /// <summary>Takes each <see cref="CommandMessage"/>.</summary>
     internal static ServiceId Commands => new(15);
 }
 

@@ -33,25 +33,4 @@ public sealed class FailureTextTests
 
         Assert.Equal($"etcdserver: {refused.Message}", Failures.Of(refused, hasLeader: true).Message);
     }
-
-    /// <summary>The texts are those of 0.2.0, whose followers look for them in our answers, too.</summary>
-    [Theory]
-    [InlineData("the key has 2000 bytes; the limit is 1024", KvReason.KeyTooLong)]
-    [InlineData("the prefix has 9 bytes; the limit is 8", KvReason.PrefixTooLong)]
-    [InlineData("the beginning has 9 bytes; the limit is 8", KvReason.RangeStartTooLong)]
-    [InlineData("the end has 9 bytes; the limit is 8", KvReason.RangeEndTooLong)]
-    [InlineData("the value would have 9 bytes; the limit is 8", KvReason.GivenValueTooLong)]
-    [InlineData("the transaction has 9 bytes; the limit is 8", KvReason.TransactionTooLarge)]
-    [InlineData("the command has 9 bytes; the limit is 8", KvReason.CommandTooLarge)]
-    [InlineData("the transaction has 129 compares and operations; the limit is 128", KvReason.TooManyOperations)]
-    [InlineData("transactions are nested more than 16 deep", KvReason.NestedTooDeep)]
-    [InlineData("-9223372036854775808 is no id of a lease", KvReason.InvalidLeaseId)]
-    [InlineData("node 4 has not answered for 12.3 s", KvReason.LearnerSilent)]
-    public void An_older_server_is_understood_and_understands_us(string text, KvReason reason)
-    {
-        var refusal = OlderRefusals.Parse(text);
-
-        Assert.Equal(reason, refusal?.Reason);
-        Assert.Equal(text, $"{refusal}");
-    }
 }

@@ -108,8 +108,11 @@ public sealed class AddCommandTests : IDisposable
         Assert.Equal(2, _members.Count);
     }
 
-    private RpcResult Loading(long? kilobytes = null) =>
-        Reply(KvStatus.Busy, detail: $"it has yet to load {kilobytes ?? 1_000_000 - _world.NowMs} kB");
+    private RpcResult Loading(long? kilobytes = null)
+    {
+        var rest = kilobytes ?? 1_000_000 - _world.NowMs;
+        return RpcResult.Replied(new KvReply(KvStatus.Busy, $"it has yet to load {rest} kB") { CatchUp = rest });
+    }
 
     private Configuration? Promote(string reason, KvStatus status) =>
         Promote(() => Reply(status, detail: reason), withinMs: 31_000);

@@ -31,8 +31,8 @@ public sealed class StatusReportTests
             """
             NODE  ADDRESS         ROLE      TERM  COMMIT  APPLIED  LEADER  LAG  RELEASE
             1     a:1             leader       7     100      100       1    0    0.3.0
-            2     b:1             follower     7     101      101       1    0    older
-            12    long.name:7001  learner      7      80       80       1   20    older
+            2     b:1             follower     7     101      101       1    0        -
+            12    long.name:7001  learner      7      80       80       1   20        -
             3     c:1             unreachable: Connection refused
             -     elsewhere:2     is no member; no response in time
             """,
@@ -265,7 +265,7 @@ public sealed class StatusReportTests
         Answer("a:1", Server(1, Role.Follower));
         Answer("b:1", Server(2, Role.PreCandidate));
         Assert.Equal("There is no leader.", _report.Problem());
-        Assert.Equal("2     b:1      candidate     7       0        0       -    -    older", _report.Lines().Last());
+        Assert.Equal("2     b:1      candidate     7       0        0       -    -        -", _report.Lines().Last());
     }
 
     [Fact]
@@ -292,7 +292,7 @@ public sealed class StatusReportTests
         Answer("b:1", Server(2, Role.Leader, applied: 100) with { Term = new Term(8) });
         Answer("c:1", Server(3, Role.Follower, applied: 90));
         Assert.Equal("n1 and n2 both claim to lead. Run the command again.", _report.Problem());
-        Assert.EndsWith("   10    older", _report.Lines().Last(), StringComparison.Ordinal);
+        Assert.EndsWith("   10        -", _report.Lines().Last(), StringComparison.Ordinal);
     }
 
     [Fact]

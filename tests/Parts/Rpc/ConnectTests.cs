@@ -133,7 +133,7 @@ public sealed class ConnectTests : IDisposable
             common, new ProtocolVersions(oldest, newest).CommonWith(new ProtocolVersions(othersOldest, othersNewest)));
 
     [Fact]
-    public void Both_sides_log_their_versions_if_they_share_none()
+    public void Both_sides_log_it_if_a_server_is_too_old_for_its_dialler()
     {
         var log = new FakeLogger();
         using var world = new RpcWorld(logging: log);
@@ -148,7 +148,8 @@ public sealed class ConnectTests : IDisposable
 
         var reason =
             $"there is no common protocol version: n1 supports {ProtocolVersions.Supported}, the dialler 60 to 70";
-        Assert.Equal([$"Refused dialler: {reason}", $"one refuses the connection: {reason}"], log.Lines);
+        var remedy = $"the server is older than RaftKv {ProtocolVersions.OldestRelease}; upgrade it to that first";
+        Assert.Equal([$"Refused dialler: {reason}", $"one refuses the connection: {remedy}"], log.Lines);
         Assert.Empty(world.Messages);
     }
 
@@ -160,25 +161,6 @@ public sealed class ConnectTests : IDisposable
         link.Send(RpcWorld.Vote());
         _world.Network.Deliver();
         Assert.Single(_world.Messages);
-    }
-
-    [Theory]
-    [InlineData(ProtocolVersions.WithTraces, false)]
-    [InlineData(ProtocolVersions.WithFastFailover, true)]
-    public void Only_a_peer_that_can_read_it_learns_that_the_leader_takes_no_lease(int version, bool learns)
-    {
-        var identity = new RpcIdentity("c", new NodeId(2)) { Versions = new(1, version) };
-        using var link = new PeerLink(_world.Platform, identity, new NodeId(1), "one", _world.Options);
-        var heartbeat = new Message(new(2), new(1), new(3), 4, default(AppendEntries) with { TakesNoLease = true });
-
-        for (var i = 0; i < 2; i++)
-        {
-            link.Send(heartbeat);
-            _world.Network.Deliver();
-        }
-
-        // The first one was written before the peer had named its version.
-        Assert.Equal([false, learns], _world.Messages.Select(message => message.AppendEntries.TakesNoLease));
     }
 
     [Fact]

@@ -34,10 +34,11 @@ public sealed class PeerLinksTests : IDisposable
     }
 
     [Theory]
-    [InlineData(1)]
-    [InlineData(ProtocolVersions.WithHistory)]
-    public void The_protocol_of_a_peer_is_unknown_until_its_welcome(int protocol)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_protocol_of_a_peer_is_unknown_until_its_welcome(bool isOlder)
     {
+        var protocol = isOlder ? ProtocolVersions.Supported.Oldest : ProtocolVersions.Supported.Newest;
         var self = new RpcIdentity("c", new(2)) { Versions = new(1, protocol) };
         using var links = new PeerLinks(_world.Platform, self, _world.Options, () => 0, id => id);
         links.Send(GroupId.First, RpcWorld.Vote(), new Configuration([new(new(1), "one", MemberRole.Voter)]));

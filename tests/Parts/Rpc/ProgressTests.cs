@@ -85,19 +85,6 @@ public sealed class ProgressTests : IDisposable
     }
 
     [Fact]
-    public void A_client_of_an_older_release_gets_no_reports()
-    {
-        using var channel = Open(ProtocolVersions.WithProgress - 1);
-        _ = Put(channel);
-        _world.Network.Deliver();
-        _world.Commands[0].Reply.Progress = () => RequestState.Advancing;
-
-        _world.Time.Advance(RpcWorld.Second);
-
-        Assert.Empty(_world.Connection.Inbound);
-    }
-
-    [Fact]
     public void A_cancelled_request_is_dropped_unless_it_has_begun_to_leave()
     {
         using var channel = Open();
@@ -151,13 +138,9 @@ public sealed class ProgressTests : IDisposable
     private static Task<RpcResult> Put(RpcChannel channel, int bytes = 1, CancellationToken stop = default) =>
         channel.CallAsync(RpcWorld.Put(1) with { Request = KvRequest.Put("k", new byte[bytes]) }, _timeout, stop);
 
-    private RpcChannel Open(int version = ProtocolVersions.WithProgress)
+    private RpcChannel Open()
     {
-        var self = new RpcIdentity("c", NodeId.None)
-        {
-            ProgressInterval = RpcWorld.Second / 4,
-            Versions = new(1, version),
-        };
+        var self = new RpcIdentity("c", NodeId.None) { ProgressInterval = RpcWorld.Second / 4 };
         var channel = new RpcChannel(_world.Platform, self, "one", NodeId.None, _world.Options);
         _ = channel.CallAsync(RpcWorld.Put(1) with { Request = KvRequest.OpenSession }, _timeout, default);
         _world.Network.Deliver();

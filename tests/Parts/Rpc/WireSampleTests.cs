@@ -7,8 +7,8 @@ using Xunit;
 namespace RaftKv.Parts.Rpc;
 
 /// <summary>
-/// Frames written by each version of the protocol, one in each line. Newer code must read all of them. After a change
-/// of the protocol, raise <see cref="ProtocolVersions.Supported"/> and add a file for the new version:
+/// Frames written by each supported version of the protocol, one in each line. After a change of the protocol, delete
+/// the file of the newest version, which is not released, and write it again:
 /// <c>RAFTKV_REWRITE_SAMPLES=1 dotnet test tests/Parts --filter Samples</c>.
 /// </summary>
 public sealed class WireSampleTests

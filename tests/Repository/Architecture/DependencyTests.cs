@@ -26,7 +26,7 @@ public sealed class DependencyTests
 
         var folders = Repository.Sources.Select(file => file.Split('/'))
             .Where(path => path is ["src", "RaftKv", _, _, ..]).Select(path => path[2]);
-        Assert.Empty(folders.Except([.. written.Keys, "Compatibility"]));
+        Assert.Empty(folders.Except([.. written.Keys, "OldFormats"]));
         Assert.Empty(
             from folder in written.Keys
             from other in parts
@@ -58,7 +58,7 @@ public sealed class DependencyTests
         var declared =
             from file in Repository.Sources
             let path = file.Split('/')
-            where path is ["src", "RaftKv.Sim.Engine", not "Compatibility", _, ..]
+            where path is ["src", "RaftKv.Sim.Engine", _, _, ..]
             from Match declaration in Regex.Matches(Repository.Read(file), Declaration)
             from type in byName[declaration.Groups[1].Value]
             select (Folder: path[2], Type: type);

@@ -26,15 +26,15 @@ public sealed class VisibleTypesTests
         Assert.Empty(
             from file in Repository.Sources.Where(file => file.StartsWith("samples/", StringComparison.Ordinal))
             let code = Repository.Read(file)
-            from type in _types.Where(IsHidden).Where(type => !type.IsDefined(typeof(ObsoleteAttribute), false))
+            from type in _types.Where(IsHidden)
                 // A name before a colon is a property in a pattern.
             where code.Contains($"using {type.Namespace};", StringComparison.Ordinal)
                 && Regex.IsMatch(code, $@"\bnew {type.Name}\b|(?<![.\w]){type.Name}\.[A-Z]\w*\b(?!:)")
             select $"{file} names {type.Name}");
 
     [Fact]
-    public void A_client_is_offered_at_most_half_of_the_public_types() =>
-        Assert.InRange(_types.Count(type => !IsHidden(type)), 1, _types.Length / 2);
+    public void A_client_is_offered_at_most_75_types() =>
+        Assert.InRange(_types.Count(type => !IsHidden(type)), 1, 75);
 
     private static bool IsHidden(Type type) => type.IsDefined(typeof(EditorBrowsableAttribute), inherit: false);
 

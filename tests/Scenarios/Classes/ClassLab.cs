@@ -7,7 +7,6 @@ using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using RaftKv.Server;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Classes;
@@ -26,7 +25,7 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
     public Heap Heap { get; set; } = new();
 
     /// <summary>The newest protocol version of each server that starts.</summary>
-    public int Protocol { get; set; } = ProtocolVersions.Supported.Newest;
+    public int Format { get; set; } = RecordedFormat.Newest;
 
     /// <summary>Whether each server that starts offers its version with the schema that release 0.5.0 writes.</summary>
     public bool HasOldSchema { get; set; }
@@ -111,7 +110,7 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
 
     private void Install<T>() => Cluster.Configure = options => options with
     {
-        Versions = ProtocolVersions.Supported with { Newest = Protocol },
+        NewestFormat = Format,
         KeyValue = new KvOptions
         {
             Class = HasOldSchema ? new WithOldSchema(CodeOf<T>()) : CodeOf<T>(),

@@ -6,7 +6,6 @@ using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Classes;
@@ -17,16 +16,15 @@ public sealed class PendingTimerTests
     private static readonly TimeSpan _hour = TimeSpan.FromHours(1);
 
     [Fact]
-    public void A_null_is_refused_from_the_entry_at_which_all_members_have_the_rule() => ClassLab.Run<First>(
+    public void A_null_is_refused_from_the_entry_that_records_the_rule() => ClassLab.Run<First>(
         async lab =>
         {
             var office = lab.Client<First>();
             await office.CallAsync(o => o.Greet(new Guest(null!), DueIn(lab, _hour)));
-            lab.Protocol = ProtocolVersions.WithCheckedTimers;
-            await lab.DeployAsync<First>(1, 2);
-            await lab.LeadAsync(1);
             await office.CallAsync(o => o.Greet(new Guest(null!), DueIn(lab, _hour)));
-            await lab.DeployAsync<First>(3);
+            lab.Format = RecordedFormat.OfCheckedRecords;
+            await lab.DeployAsync<First>(1, 2, 3);
+
             var failure = await Assert.ThrowsAsync<MethodFailedException>(
                 () => office.CallAsync(o => o.Greet(new Guest(null!), DueIn(lab, _hour))));
             Assert.Equal(nameof(ArgumentException), failure.ExceptionType);
@@ -38,7 +36,7 @@ public sealed class PendingTimerTests
             Assert.NotEqual(0, lab.Logged("'Welcome' of First has run, although its argument name is null"));
             Assert.Empty(lab.Faults);
         },
-        lab => lab.Protocol = ProtocolVersions.WithParts);
+        lab => lab.Format = RecordedFormat.First);
 
     /// <summary>Its log sets a timer with null, and ends with the entry at which that release has stopped.</summary>
     [Fact]

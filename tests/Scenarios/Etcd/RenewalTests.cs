@@ -6,7 +6,6 @@ using RaftKv.Rigs;
 using RaftKv.Scenarios.Etcd.Users;
 using RaftKv.Scheduling;
 using RaftKv.Sim.Cluster;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd;
@@ -16,7 +15,7 @@ public sealed class RenewalTests
 {
     [Fact]
     public void Renewals_in_a_row_take_no_longer_than_puts() =>
-        Run(ProtocolVersions.Supported.Newest, async (rig, _, member) =>
+        Run(RecordedFormat.Newest, async (rig, _, member) =>
         {
             await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = 500 });
             var began = rig.Now;
@@ -36,10 +35,10 @@ public sealed class RenewalTests
         });
 
     [Theory]
-    [InlineData(ProtocolVersions.WithSharedRenewals, 1)]
-    [InlineData(ProtocolVersions.WithParts, 4)]
-    public void Renewals_that_arrive_together_share_an_entry(int oldest, int entries) =>
-        Run(oldest, async (rig, cluster, member) =>
+    [InlineData(RecordedFormat.OfCheckedRecords, 1)]
+    [InlineData(RecordedFormat.First, 4)]
+    public void Renewals_that_arrive_together_share_an_entry(int format, int entries) =>
+        Run(format, async (rig, cluster, member) =>
         {
             foreach (var (id, seconds) in new[] { (2, 600), (-3, 700) })
                 await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = seconds });
@@ -55,7 +54,7 @@ public sealed class RenewalTests
 
     [Fact]
     public void A_full_entry_is_followed_by_another_and_no_renewal_is_answered_before_its_commit() =>
-        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        Run(RecordedFormat.Newest, async (rig, cluster, member) =>
         {
             await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = 500 });
             var before = cluster.Leader.Replica.Raft.LastIndex;
@@ -72,7 +71,7 @@ public sealed class RenewalTests
 
     [Fact]
     public void Late_answers_share_one_more_entry_and_that_one_causes_no_other() =>
-        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        Run(RecordedFormat.Newest, async (rig, cluster, member) =>
         {
             for (var id = 1; id <= 3; id++)
                 await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = id, TTL = 500 });
@@ -129,7 +128,7 @@ public sealed class RenewalTests
     [InlineData(5, 4_700, 100)]
     [InlineData(10, 2_000, 1_100)]
     public void A_late_answer_is_followed_by_a_renewal_before_the_lease_ends(int seconds, int stallMs, int withinMs) =>
-        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        Run(RecordedFormat.Newest, async (rig, cluster, member) =>
         {
             await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = seconds });
             var store = cluster.Leader.StateMachine;
@@ -145,7 +144,7 @@ public sealed class RenewalTests
 
     [Fact]
     public void A_lease_that_is_revoked_behind_a_late_renewal_stays_revoked() =>
-        Run(ProtocolVersions.Supported.Newest, async (rig, cluster, member) =>
+        Run(RecordedFormat.Newest, async (rig, cluster, member) =>
         {
             await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = 500 });
             rig.Host.DiskFaults.FlushesHangUntilTicks = (rig.Now + Rig.Ms(600)).Ticks;
@@ -240,15 +239,13 @@ public sealed class RenewalTests
         Assert.Equal(GrpcStatus.PermissionDenied, (await forbidden.End)?.Status);
     });
 
-    [Theory]
-    [InlineData(true, nameof(KvStatus.Busy))]
-    [InlineData(false, nameof(KvStatus.Rejected))]
-    public void A_leader_keeps_a_shared_renewal_from_older_members(bool isOfEtcd, string status) =>
-        Run(ProtocolVersions.WithParts, async (_, cluster, _) =>
+    [Fact]
+    public void A_Clerk_cannot_send_a_shared_renewal() =>
+        Run(RecordedFormat.Newest, async (_, cluster, _) =>
         {
-            var request = KvRequest.RenewLease(1) with { FurtherLeases = [2], IsOfEtcd = isOfEtcd };
+            var request = KvRequest.RenewLease(1) with { FurtherLeases = [2] };
 
-            Assert.Equal(status, $"{(await cluster.Leader.ExecuteAsync(LabCluster.Command(request))).Status}");
+            Assert.Equal(KvStatus.Rejected, (await cluster.Leader.ExecuteAsync(LabCluster.Command(request))).Status);
         });
 
     private static LabCall Renew(EtcdServices member, long id) =>
@@ -256,14 +253,13 @@ public sealed class RenewalTests
 
     private static long TtlOf(LabCall call) => ((LeaseKeepAliveResponse)Assert.Single(call.Responses)).TTL;
 
-    /// <summary>Runs a test with the services of a follower. The third member has the oldest protocol.</summary>
-    private static void Run(int oldest, Func<Rig, LabCluster, EtcdServices, Task> test) => Rig.Run(async rig =>
+    /// <summary>Runs a test with the services of a follower. The log records this format.</summary>
+    private static void Run(int format, Func<Rig, LabCluster, EtcdServices, Task> test) => Rig.Run(async rig =>
     {
         var cluster = new LabCluster(rig, 3)
         {
             Etcd = EtcdLimits.Default,
-            Configure = options =>
-                options.Replica.Raft.Id.Value == 3 ? options with { Versions = new(1, oldest) } : options,
+            Configure = options => options with { NewestFormat = format },
         };
         await cluster.StartAsync();
         await test(rig, cluster, cluster.EtcdOf(cluster.Follower));

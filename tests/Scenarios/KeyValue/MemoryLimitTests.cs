@@ -173,22 +173,6 @@ public sealed class MemoryLimitTests
             Assert.Equal([new KvAlarm(KvAlarmKind.NoSpace, decides ? 3UL : 1UL)], store.State.Alarms.Raised);
         });
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void An_older_member_keeps_room_for_two_stores_even_while_it_is_absent(bool isAbsent) => Run(
-        [WithMemory(Limit), WithMemory(Limit), options => WithMemory(Limit)(options with { Versions = new(1, 5) })],
-        async store =>
-        {
-            if (isAbsent)
-                store.Cluster.Servers[2].Node.Loop.Post(_ => store.Cluster.Servers[2].Dispose(), null);
-            await store.IdleAsync(1);
-
-            await FillAsync(store);
-
-            Assert.InRange(StoreBytes(store.Leader), Limit * 0.3, Limit * 0.4);
-        });
-
     [Fact]
     public void A_history_of_small_changes_is_compacted_before_its_index_fills_the_memory() =>
         Run([WithMemory(Limit, historyCounts: false)], async store =>

@@ -28,19 +28,6 @@ public sealed class ResultGuardTests
         Assert.InRange(rig.Now - began, TimeSpan.Zero, TimeSpan.FromSeconds(1));
     });
 
-    [Fact]
-    public void The_unchanged_retry_of_an_older_Clerk_runs_once_it_is_the_oldest() => Run(async (_, cluster) =>
-    {
-        var leader = cluster.Leader;
-        var client = (await leader.ExecuteAsync(Open(1))).Result.Session!.Client.Value;
-        var swap = Of(_findsLongValue, client, number: 2, first: 1);
-        Assert.Equal(KvStatus.Busy, (await leader.ExecuteAsync(swap)).Status);
-
-        await leader.ExecuteAsync(Of(KvRequest.KeepAlive, client, number: 2, first: 2));
-
-        Assert.Equal(KvStatus.Ok, (await leader.ExecuteAsync(swap)).Status);
-    });
-
     private static void Run(Func<Rig, LabCluster, Task> test) => Rig.Run(async rig =>
     {
         var cluster = new LabCluster(rig, 1)

@@ -6,7 +6,6 @@ using RaftKv.Scenarios.Etcd.Users;
 using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 using static RaftKv.CoreRigs.KvCommands;
 using Member = RaftKv.Consensus.Member;
@@ -16,10 +15,8 @@ namespace RaftKv.Scenarios.KeyValue;
 /// <summary>A server whose history counts towards its quota.</summary>
 public sealed class SpaceGuardTests
 {
-    [Theory]
-    [InlineData(ProtocolVersions.WithEtcdRules, KvReason.NoSpace, 1)]
-    [InlineData(ProtocolVersions.WithTraces, KvReason.StoreFull, 0)]
-    public void A_full_store_refuses_a_new_write_but_not_a_retry(int protocol, KvReason reason, int alarms)
+    [Fact]
+    public void A_full_store_refuses_a_new_write_but_not_a_retry()
     {
         var (world, self) = (new SimWorld(seed: 1), new Member(new NodeId(1), "n1", MemberRole.Voter));
         var options = new KvServerOptions
@@ -28,7 +25,6 @@ public sealed class SpaceGuardTests
             Address = self.Address,
             Replica = new() { Raft = new() { Id = self.Id }, FirstStart = FirstStart.Founds(new([self])) },
             KeyValue = new() { MaxHistoryBytes = 0, Limits = new() { MaxStoreBytes = 8_000 } },
-            Versions = ProtocolVersions.Supported with { Newest = protocol },
         };
         var (replies, store) = (new List<KvReply>(), default(KvStateMachine));
         using var log = new FakeLogger();
@@ -45,8 +41,8 @@ public sealed class SpaceGuardTests
         world.RunFor(TimeSpan.FromSeconds(3));
 
         Assert.Equal([KvStatus.Ok, KvStatus.Ok, KvStatus.Rejected], replies.Select(reply => reply.Status));
-        Assert.Equal(reason, replies[2].Result.Refusal?.Reason);
-        Assert.Equal((2L, 0, alarms), (store!.Revision, store.LeaseCount, store.Alarms.Raised.Count));
+        Assert.Equal(KvReason.NoSpace, replies[2].Result.Refusal?.Reason);
+        Assert.Equal((2L, 0, 1), (store!.Revision, store.LeaseCount, store.Alarms.Raised.Count));
         Assert.Single(log.Lines, line => line.Contains($"{replies[2].Result.Refusal}", StringComparison.Ordinal));
     }
 

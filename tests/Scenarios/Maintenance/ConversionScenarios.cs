@@ -102,7 +102,7 @@ public sealed class ConversionScenarios
         loader.AddLease(lease, ttlMs: 9_000, remainingMs: 2_000);
         foreach (var key in keys)
             loader.Add(new KvItem(key, default) { CreateRevision = 2, ModRevision = 2, Version = 1, Lease = lease });
-        store.State.Sessions.Advance(timeMs: 3_000, isOfFirstRelease: false);
+        store.State.Sessions.Advance(timeMs: 3_000, isOfVersion3: false);
         var disk = rig.NewDisk();
         var members = new LabCluster(rig, 1).Founders;
         await BackupWriter.WriteGroupAsync(disk, "backup", GroupId.First, new(new(9), new(1)), members, store);

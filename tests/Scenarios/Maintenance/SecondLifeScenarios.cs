@@ -211,48 +211,6 @@ public sealed class SecondLifeScenarios
     });
 
     [Fact]
-    public void A_cluster_of_an_older_release_keeps_its_fingerprint_and_gets_a_life_after_its_upgrade() => Run(lab =>
-    {
-        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
-        foreach (var node in nodes)
-        {
-            Init(node, MembersOf(nodes));
-            ServeOlderRelease(node);
-        }
-
-        var founding = nodes[0].Server!.Node.Founding;
-        foreach (var node in nodes)
-        {
-            lab.PutAll(nodes, $"before {node.Id}");
-            Assert.All(nodes, each => Assert.Equal(0UL, each.Server!.Node.Incarnation));
-            Upgrade(node);
-        }
-
-        lab.Sleep(5_000);
-        RequireOneLife(nodes);
-        Assert.All(nodes, node => Assert.Equal(founding, node.Server!.Node.Founding));
-        FoundAgain(lab, nodes);
-        StaysAlone(lab, nodes);
-    });
-
-    [Fact]
-    public void A_member_of_an_older_release_follows_a_cluster_with_a_life_and_learns_it_later() => Run(lab =>
-    {
-        var nodes = lab.Found(3);
-        ServeOlderRelease(nodes[2]);
-        nodes[2].Stop();
-        lab.PutAll(nodes, "first");
-        nodes[2].Serve();
-        lab.Await("the snapshot", () => nodes[2].Server!.StateMachine.KeyCount == Keys);
-
-        Upgrade(nodes[2]);
-        nodes[0].Stop();
-
-        lab.PutAll(nodes[1..], "second");
-        RequireOneLife(nodes[1..]);
-    });
-
-    [Fact]
     public void A_recovery_begins_another_life_and_takes_no_survivor_of_another() => Run(lab =>
     {
         var nodes = lab.Found(3);
@@ -347,17 +305,4 @@ public sealed class SecondLifeScenarios
             await persister.FlushAsync();
         }
     });
-
-    private static void ServeOlderRelease(Machine node)
-    {
-        var versions = new ProtocolVersions(1, ProtocolVersions.WithIncarnations - 1);
-        node.Configure = options => options with { Server = options.Server with { Versions = versions } };
-        node.Serve();
-    }
-
-    private static void Upgrade(Machine node)
-    {
-        node.Configure = options => options;
-        node.Serve();
-    }
 }

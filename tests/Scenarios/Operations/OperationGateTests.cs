@@ -12,78 +12,66 @@ public sealed class OperationGateTests
 {
     public static TheoryData<KvOperation> Logged => [.. All.Except([KvOperation.Watch])];
 
-    public static TheoryData<KvOperation> Gated =>
-        [.. OfPrograms.Except([KvOperation.Watch]).Where(operation => OperationTable.Of(operation).Since > 1)];
-
     [Theory]
     [MemberData(nameof(Logged))]
-    public void An_operation_names_the_first_version_that_reads_it(KvOperation operation)
+    public void An_operation_has_a_gate_exactly_if_the_last_release_cannot_read_it(KvOperation operation)
     {
         var request = Of(operation, Present);
-        var since = request.Since;
-        var (needed, reason) = OldestReaderOf(CommandOf(request));
+        var reason = WhyUnreadable(CommandOf(request));
+        var needed = reason is null ? 0 : ProtocolVersions.Supported.Newest;
 
         Assert.True(
-            since == needed,
-            $"The trait Since of {operation} in OperationTable.cs opens its upgrade gate at version {since}. It must "
-            + $"be {needed}, the first version that reads {reason}.");
-        Assert.True(since <= ProtocolVersions.Supported.Newest, $"Raise ProtocolVersions.Supported to {since}.");
+            request.Since == needed,
+            $"The trait Since of {operation} in OperationTable.cs is {request.Since}. It must be {needed}, because the "
+            + $"last release {(reason is null ? "reads it" : $"cannot read {reason}")}.");
         Assert.True(
-            since < ProtocolVersions.WithParts || RecordedFormat.Of(since) == since,
-            $"Add the format {since} to RecordedFormat, or an older member could join a log with {operation}.");
+            RecordedFormat.Of(needed) == needed,
+            $"Add the format {needed} to RecordedFormat, or an older member could join a log with {operation}.");
     }
 
-    [Theory]
-    [MemberData(nameof(Gated))]
-    public void Beside_an_older_member_an_operation_waits_also_in_a_transaction(KvOperation operation) =>
-        Rig.Run(async rig =>
+    [Fact]
+    public void The_gate_opens_with_the_last_upgrade_and_closes_with_a_rollback() => Rig.Run(async rig =>
+    {
+        var (oldest, newest) = ProtocolVersions.Supported;
+        var cluster = new LabCluster(rig, 3);
+        await cluster.StartAsync();
+        var follower = cluster.Follower.Replica.Raft.Id.Value;
+
+        foreach (var protocol in (int[])[oldest, newest, oldest])
         {
-            var request = Of(operation, Present);
-            var older = ProtocolVersions.Supported with { Newest = request.Since - 1 };
-            var cluster = new LabCluster(rig, 3)
-            {
-                Configure = options => options.Replica.Raft.Id.Value == 3 ? options with { Versions = older } : options,
-            };
-            await cluster.StartAsync();
-            var inner = KvRequest.Transact(new([], [], [request]));
-            var nested = KvRequest.Transact(new([], [KvRequest.Put(Present, "1"), inner], []));
+            cluster.Configure = options => options with { Versions = new(oldest, protocol) };
+            await cluster.StopAsync(follower);
+            await cluster.StartAsync(follower);
+            await rig.SleepAsync(LabCluster.ElectionTimeout);
 
-            foreach (var each in request.CanBePart ? (KvRequest[])[request, nested] : [request])
-            {
-                var command = CommandOf(each) with { Consistency = ReadConsistency.Log };
-                var reply = await cluster.Leader.ExecuteAsync(command);
-                Assert.True(reply.Status == KvStatus.Busy, $"{each} passes its upgrade gate: {reply.Status}");
-            }
-        });
+            Assert.True(cluster.Leader.Versions.AllHave(oldest));
+            Assert.Equal(protocol == newest, cluster.Leader.Versions.AllHave(newest));
+        }
+    });
 
     [Fact]
-    public void Every_older_version_is_frozen() => Assert.True(
-        ReleasedCommand.LastFrozen >= ProtocolVersions.Supported.Newest - 1,
-        "Teach ReleasedCommand the formats of the previous protocol version, and raise its LastFrozen.");
+    public void The_frozen_reader_is_that_of_the_last_release() => Assert.True(
+        ReleasedCommand.Protocol == ProtocolVersions.Supported.Oldest,
+        "Teach ReleasedCommand the formats of the last release, and raise its Protocol.");
 
     [Fact]
-    public void An_option_or_a_part_needs_the_release_that_brought_it()
+    public void The_last_release_reads_all_options_and_parts()
     {
         var put = CommandOf(KvRequest.Put("k", "v"));
-        var renewals = KvRequest.RenewLease(1) with { FurtherLeases = [2] };
-        (int, KvCommand)[] commands =
+        KvCommand[] commands =
         [
-            (1, put),
-            (2, put with { Request = put.Request with { Lease = 1 } }),
-            (4, put with { Request = put.Request with { Forbidden = [KvScan.Of("a")] } }),
-            (5, put with { Request = put.Request with { Lease = -1 } }),
-            (6, put with { Parts = new() { Protocol = 6, HasNoSpace = true, Caller = SessionCaller.Member } }),
-            (6, put with { Parts = new() { Class = new ClassStamp(1, new(1), 2, [3, 4]) { Fields = [5] } } }),
-            (7, put with { Parts = new() { Protocol = 7 } }),
-            (7, put with { Parts = new() { HidesOwnWrites = true } }),
-            (7, CommandOf(renewals)),
+            put with { Request = put.Request with { Lease = -1, Forbidden = [KvScan.Of("a")] } },
+            put with { Parts = new() { Protocol = 7, HasNoSpace = true, Caller = SessionCaller.Member } },
+            put with { Parts = new() { Class = new ClassStamp(1, new(1), 2, [3, 4]) { Fields = [5] } } },
+            put with { Parts = new() { HidesOwnWrites = true } },
+            CommandOf(KvRequest.RenewLease(1) with { FurtherLeases = [2] }),
         ];
 
-        Assert.All(commands, each => Assert.Equal(each.Item1, OldestReaderOf(each.Item2).Protocol));
+        Assert.All(commands, command => Assert.Null(WhyUnreadable(command)));
     }
 
     [Fact]
-    public void No_release_reads_what_is_not_frozen()
+    public void The_last_release_reads_nothing_that_is_not_frozen()
     {
         var get = KvCommandCodec.Encode(CommandOf(KvRequest.Get("k")));
         var record = CommandOf(KvRequest.BeginHistory) with { Parts = new() { Protocol = 8 } };
@@ -96,10 +84,9 @@ public sealed class OperationGateTests
             ("further fields", [.. get, 0]),
         ];
 
-        Assert.All(commands, each => Assert.Equal(
-            (ReleasedCommand.LastFrozen + 1, each.Item1), ReleasedCommand.OldestReaderOf(each.Item2)));
+        Assert.All(commands, each => Assert.Equal(each.Item1, ReleasedCommand.WhyUnreadable(each.Item2)));
     }
 
-    private static (int Protocol, string Reason) OldestReaderOf(KvCommand command) =>
-        ReleasedCommand.OldestReaderOf(KvCommandCodec.Encode(command));
+    private static string? WhyUnreadable(KvCommand command) =>
+        ReleasedCommand.WhyUnreadable(KvCommandCodec.Encode(command));
 }

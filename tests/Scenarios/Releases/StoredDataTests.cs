@@ -75,6 +75,9 @@ public sealed class StoredDataTests : IDisposable
         Assert.All([one, two, three], server =>
         {
             Assert.Equal(leader.StateMachine.StateHash, server.StateMachine.StateHash);
+            // These directories have no file `life`, so the leader proposes an incarnation now.
+            Assert.NotEqual(0UL, server.Node.Incarnation);
+            Assert.Equal(leader.Node.Incarnation, server.Node.Incarnation);
             Assert.Equal([2, 3, 4], server.Replica.Raft.Configuration.Members.Select(member => member.Id.Value));
         });
     });

@@ -1,9 +1,9 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;
@@ -41,32 +41,17 @@ public sealed class LearnerAdmissionTests
         Assert.True((await clerk.ChangeMembersAsync(_promotion)).IsVoter(_learner));
     });
 
-    [Fact]
-    public void An_older_member_that_comes_after_the_record_is_refused() => Rig.Run(async rig =>
-    {
-        var cluster = await StartAsync(rig, options => options.Replica.Raft.Id == _learner
-            ? options with { Versions = new(1, ProtocolVersions.WithAllKeys) }
-            : options);
-        await using var clerk = await AddLearnerAsync(cluster);
-
-        await cluster.StartAsync(2);
-        await rig.SleepAsync(_while);
-
-        Assert.Equal(LogIndex.Zero, cluster.Follower.Replica.Raft.LastIndex);
-        Assert.Contains("protocol version", cluster.Leader.Node.Links.RefusalOf(_learner));
-    });
-
     [Theory]
-    [InlineData(ProtocolVersions.WithParts, 0, 1)]
-    [InlineData(ProtocolVersions.WithParts, 1 << 20, 0)]
-    [InlineData(ProtocolVersions.WithAllKeys, 0, 0)]
-    public void A_full_store_is_unhealthy_beside_an_absent_learner(int protocol, int history, int alarms) =>
+    [InlineData(RecordedFormat.Newest, 0, 1)]
+    [InlineData(RecordedFormat.Newest, 1 << 20, 0)]
+    [InlineData(0, 0, 1)]
+    public void A_full_store_is_unhealthy_beside_an_absent_learner(int format, int history, int alarms) =>
         Rig.Run(async rig =>
         {
             var cluster = await StartAsync(rig, options => options with
             {
                 KeyValue = new() { MaxHistoryBytes = history, Limits = new() { MaxStoreBytes = 8_000 } },
-                Versions = new(1, protocol),
+                NewestFormat = format,
             });
             await using var clerk = await AddLearnerAsync(cluster);
             var probe = new HealthProbe(rig.Platform.Loop, rig.Platform.Time) { Health = cluster.Leader.Node.Health };
@@ -79,38 +64,6 @@ public sealed class LearnerAdmissionTests
             Assert.True((await probe.HealthPageAsync("?exclude=NOSPACE")).IsHealthy);
             await clerk.DeleteAsync("a");
             Assert.Equal(alarms == 0, (await probe.HealthPageAsync("")).IsHealthy);
-        });
-
-    [Theory]
-    [InlineData(20, 40)]
-    [InlineData(40, 20)]
-    public void A_shard_keeps_the_large_share_and_refuses_an_older_learner_that_needs_two_states(int used, int room) =>
-        Rig.Run(async rig =>
-        {
-            const int Percent = 1 << 14;
-            var cluster = new LabCluster(rig, 1)
-            {
-                Configure = options => LabCluster.WithTimeout(Joining(options), Rig.Ms(300)) with
-                {
-                    NodesReturn = true,
-                    KeyValue = new() { MaxHistoryBytes = 0, HoldsOneState = true, Memory = new(100 * Percent) },
-                },
-            };
-            using var leader = await KvServer.StartAsync(cluster.OptionsOf(1), cluster.PlatformOf(1));
-            await rig.SleepAsync(_while);
-            await using var clerk = new Clerk(
-                rig.Platform, new() { ClusterId = leader.Node.Options.ClusterId, Endpoints = [cluster.AddressOf(1)] });
-            for (var key = 0; leader.Memory.ShardBytes < used * Percent; key++)
-                await clerk.PutAsync($"{key}", new string('v', Percent / 4));
-
-            await leader.Replica.ChangeMembershipAsync(
-                [new(MemberChangeKind.AddLearner, _learner, cluster.AddressOf(2))], force: true);
-            Assert.InRange(leader.Memory.FreeBytes, (room - 2) * Percent, room * Percent);
-            var older = cluster.OptionsOf(2) with { Versions = new(1, ProtocolVersions.WithAllKeys) };
-            using var learner = await KvServer.StartAsync(older, cluster.PlatformOf(2));
-            await rig.SleepAsync(_while);
-
-            Assert.Equal(used > 35, learner.Replica.Applied < leader.Replica.Applied);
         });
 
     private static async Task<LabCluster> StartAsync(Rig rig, Func<KvServerOptions, KvServerOptions> configure)

@@ -2,7 +2,6 @@ using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;
@@ -13,16 +12,14 @@ public sealed class LeasePromiseTests
     private static readonly TimeSpan _long = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _short = Rig.Ms(300);
 
-    [Theory]
-    [InlineData(ProtocolVersions.WithPromises, true)]
-    [InlineData(ProtocolVersions.WithProgress, false)]
-    public void A_distant_cluster_reads_without_a_round_if_its_voters_promise(int protocol, bool hasLease) =>
+    [Fact]
+    public void A_distant_cluster_reads_without_a_round_if_its_voters_promise() =>
         Rig.Run(async rig =>
         {
             var roundTrip = Rig.Ms(500);
             var cluster = new LabCluster(rig, 3)
             {
-                Configure = options => Leased(options, _long) with { Versions = new(1, protocol) },
+                Configure = options => Leased(options, _long),
             };
             await cluster.StartAsync();
             rig.World.Network.Link(rig.Host.Index, rig.Host.Index).Conditions = new() { LatencyLeast = roundTrip / 2 };
@@ -33,7 +30,7 @@ public sealed class LeasePromiseTests
                 await rig.SleepAsync(Rig.Ms(700));
                 var began = rig.Now;
                 Assert.Equal(KvStatus.Ok, (await cluster.Leader.ExecuteAsync(read)).Status);
-                Assert.Equal(hasLease, rig.Now - began < roundTrip);
+                Assert.True(rig.Now - began < roundTrip);
             }
         });
 

@@ -155,25 +155,6 @@ public sealed class RestartedMemberTests
         Assert.Equal(ProposalStatus.Applied, (await lab.PromoteAsync(learner)).Status);
     });
 
-    [Theory]
-    [InlineData(true)]
-    [InlineData(false)]
-    public void A_learner_gets_its_vote_if_it_or_its_leader_has_an_older_release(bool isLearnerOlder) => Run(
-        async lab =>
-        {
-            var older = lab.Cluster.Servers.Single(each => each.Replica.Raft.Id.Value == 1);
-            await lab.Leader.TransferAsync(new NodeId(isLearnerOlder ? 2 : 1));
-            await lab.Rig.SleepAsync(_timeout);
-            var (learner, hold) = await lab.BeginRestoreOfLearnerAsync(isLearnerOlder ? older : null);
-            hold.Dispose();
-            await lab.Rig.SleepAsync(2 * _timeout);
-
-            Assert.Equal(ProposalStatus.Applied, (await lab.PromoteAsync(learner)).Status);
-        },
-        options => options.Replica.Raft.Id.Value == 1
-            ? options with { Versions = new(1, ProtocolVersions.WithPromises) }
-            : options);
-
     private static void Run(Func<LargeCluster, Task> test, Func<KvServerOptions, KvServerOptions>? configure = null) =>
         Rig.Run(async rig =>
         {

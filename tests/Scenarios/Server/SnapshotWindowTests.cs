@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;
@@ -17,10 +16,9 @@ public sealed class SnapshotWindowTests
     public SnapshotWindowTests() => _progress.Start(default, Configuration.Empty);
 
     [Theory]
-    [InlineData(ProtocolVersions.WithParts, long.MaxValue, 8, 15)]
-    [InlineData(ProtocolVersions.WithParts, 8 * 4 * ChunkBytes, 50, 65)]
-    [InlineData(ProtocolVersions.WithParts - 1, long.MaxValue, 200, 230)]
-    public void The_window_follows_the_memory_and_the_release(int protocol, long logBytes, int least, int most) =>
+    [InlineData(long.MaxValue, 8, 15)]
+    [InlineData(8 * 4 * ChunkBytes, 50, 65)]
+    public void The_window_follows_the_memory(long logBytes, int least, int most) =>
         Rig.Run(async rig =>
         {
             var roundTrip = Rig.Ms(100);
@@ -28,7 +26,6 @@ public sealed class SnapshotWindowTests
             {
                 Configure = options => options with
                 {
-                    Versions = new(1, protocol),
                     Replica = options.Replica with { TrailingEntries = 0, MaxLogBytes = logBytes },
                     Storage = options.Storage with { SnapshotChunkBytes = ChunkBytes },
                 },

@@ -118,7 +118,7 @@ public sealed class MachineTests(SharedWorkers workers) : IClassFixture<SharedWo
 
         var saved = ScheduleFile.Read(directory.File("seed.json"), ClusterScenario.Instance).Programs!;
         var released = ScheduleFile.Read(
-            ReleasedSimulator.PathOf("program.json"), ClusterScenario.Instance).Programs!;
+            ReleasedSchedules.PathOf("program.json", "779ffae"), ClusterScenario.Instance).Programs!;
 
         Assert.StartsWith("2026-12-31T12:00:00", result.Trace.First(line => line.Kind == TraceKind.Output).Text);
         Assert.Equal(ProgramOptions.DefaultDate, saved.Date);

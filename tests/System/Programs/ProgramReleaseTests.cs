@@ -15,7 +15,7 @@ public sealed class ProgramReleaseTests
     [ProgramFact]
     public void A_saved_schedule_of_a_program_replays()
     {
-        var file = ScheduleFile.Read(ReleasedSimulator.PathOf("program.json"), ClusterScenario.Instance);
+        var file = ScheduleFile.Read(ReleasedSchedules.PathOf("program.json", "779ffae"), ClusterScenario.Instance);
         // The file names the Release build.
         var scenario = new ProgramScenario(file.Programs!.WithPaths(_ => _program));
 
@@ -75,8 +75,4 @@ public sealed class ProgramReleaseTests
         Assert.Equal(file.Violates, result.Property);
         Assert.Contains("exit code 1;", result.Violation, StringComparison.Ordinal);
     }
-
-    [ProgramFact]
-    public void A_test_binary_of_the_release_finds_the_same_seed() =>
-        Assert.Equal("seed 2 failed", ReleasedSimulator.CallOldTest("Program", _program));
 }

@@ -20,7 +20,7 @@ public sealed class ReleasedNodeTests : IDisposable
     public async Task A_node_converts_the_directory_of_34dd2e9_and_says_so()
     {
         using var node = Serve("34dd2e9-store");
-        await node.PrintsAsync("Converted the data of the first release");
+        await node.PrintsAsync("Converted the data from the format RFKVWAL1");
         await using (var clerk = RaftKvClient.Connect($"127.0.0.1:{_port}"))
             Assert.Equal("after the snapshot", await clerk.GetStringAsync("tail"));
         Assert.Equal(0, await node.EndAsync());

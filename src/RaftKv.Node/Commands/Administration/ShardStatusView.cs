@@ -21,12 +21,10 @@ internal sealed class ShardStatusView(StoreStatus store)
     public ServerStatus TotalOf(ServerStatus node)
     {
         ServerStatus[] copies = [.. CopiesOn(node.Id).Select(copy => copy.Server)];
-        // A controller of an older release reports neither the memory nor the quota of its node.
-        var knowsQuota = node.NodeMemoryBytes > 0;
         return node with
         {
             StoreBytes = copies.Sum(copy => copy.StoreBytes),
-            MaxStoreBytes = knowsQuota && store.Map is not null ? node.MaxStoreBytes : 0,
+            MaxStoreBytes = store.Map is not null ? node.MaxStoreBytes : 0,
             DiskDelay = copies.Append(node).Max(copy => copy.DiskDelay),
             IsShortOfMemory = copies.Append(node).Any(copy => copy.IsShortOfMemory),
         };

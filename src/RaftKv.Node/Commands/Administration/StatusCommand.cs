@@ -19,12 +19,12 @@ internal static class StatusCommand
             var lines = JsonOutput.IsWanted(parsed) ? [report.ToJson()] : report.Lines().Concat(report.Remarks());
             foreach (var line in lines)
                 await parsed.InvocationConfiguration.Output.WriteLineAsync(line);
-            if (report.AllRefuse)
+            if (report.AllRefuse && !report.First.Answers.Any(answer => answer.Failure!.IsServerTooOld))
                 throw new UsageException("Every server refused the client. Check --cluster-id and the certificate.");
             if (report.Problem() is not { } problem)
                 return ExitCode.Good;
             await parsed.InvocationConfiguration.Error.WriteLineAsync(problem);
-            if (!report.HasMajority)
+            if (!report.HasMajority && !report.AllRefuse)
                 await parsed.InvocationConfiguration.Error.WriteLineAsync(report.AdviceWithoutMajority);
             return ExitCode.Failed;
         });

@@ -75,7 +75,7 @@ internal sealed class StatusReport : StoreStatus
             string[] cells =
             [
                 Text(node.Id), node.Address, node.Role!, Text(node.Term), Text(node.Commit), Text(node.Applied),
-                Text(node.Leader), Text(node.Lag), node.Release ?? "older",
+                Text(node.Leader), Text(node.Lag), node.Release ?? "-",
             ];
             return HasShards ? [.. cells, Text(node.Shards?.Count), Text(node.Leads?.Count)] : cells;
         }

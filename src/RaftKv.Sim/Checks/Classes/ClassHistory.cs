@@ -95,7 +95,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
             return;
         call.Input = new CallInput(
             _logged.Count, _timeMs, command.Parts.Class?.Seed ?? 0,
-            ChecksTimers: _protocol >= ProtocolVersions.WithCheckedTimers);
+            ChecksTimers: _protocol >= RecordedFormat.OfCheckedRecords);
         call.Position = _logged.Count;
         _logged.Add(call);
     }

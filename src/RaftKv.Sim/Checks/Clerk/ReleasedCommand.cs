@@ -1,46 +1,35 @@
 namespace RaftKv.Sim.Checks;
 
 /// <summary>
-/// Finds the oldest release that reads a command of the log. A simulated old node runs today's decoder, so this reader
-/// stands in for its own. It is frozen, and shares no code with the product: whatever it does not know is too new.
+/// Says whether the last release reads a command of the log. A simulated node of that release runs today's decoder, so
+/// this reader stands in for its own. It shares no code with the product: whatever it does not know is too new.
 /// </summary>
-/// <remarks>
-/// Releases are named by their protocol version. Never change what a version up to <see cref="LastFrozen"/> reads.
-/// </remarks>
 internal ref struct ReleasedCommand
 {
-    /// <summary>The newest protocol version whose formats this reader has.</summary>
-    public const int LastFrozen = 10;
+    /// <summary>The protocol version of the last release. Change this reader only together with this number.</summary>
+    public const int Protocol = 11;
 
     private const int HasOptions = 0x80;
 
     private ReadOnlySpan<byte> _rest;
-    private (int Protocol, string Reason) _needed = (1, "nothing new");
 
     private ReleasedCommand(ReadOnlySpan<byte> command) => _rest = command;
 
-    /// <summary>The first protocol version that reads a command, and what the version before it lacks.</summary>
-    public static (int Protocol, string Reason) OldestReaderOf(ReadOnlySpan<byte> command)
+    /// <summary>The part of a command that the release cannot read; <see langword="null"/> if there is none.</summary>
+    public static string? WhyUnreadable(ReadOnlySpan<byte> command)
     {
-        var reader = new ReleasedCommand(command);
         try
         {
-            reader.Command();
-            return reader._needed;
+            new ReleasedCommand(command).Command();
+            return null;
         }
         catch (InvalidDataException unknown)
         {
-            return (LastFrozen + 1, unknown.Message);
+            return unknown.Message;
         }
     }
 
     private static InvalidDataException Unknown(string what) => new(what);
-
-    private void Needs(int protocol, string reason)
-    {
-        if (protocol > _needed.Protocol)
-            _needed = (protocol, reason);
-    }
 
     private void Command()
     {
@@ -51,16 +40,8 @@ internal ref struct ReleasedCommand
             version = Byte();
         }
 
-        // The first release has no protocol version. The sweep's version 1 also reads the commands of version 4.
-        var protocol = version switch
-        {
-            3 or 4 => 1,
-            5 => 2,
-            6 => 4,
-            7 => 5,
-            _ => throw Unknown($"the command version {version}"),
-        };
-        Needs(protocol, "the version of the command");
+        if (version is < 3 or > 7)
+            throw Unknown($"the command version {version}");
         Number(); // the time
         Skip(8); // the client
         Numbers(2); // the request, and the first one that is not acknowledged
@@ -79,12 +60,9 @@ internal ref struct ReleasedCommand
 
     private void Parts()
     {
-        Needs(6, "the parts of a command");
         var parts = Number();
         if (parts >= 1 << 6)
             throw Unknown($"the parts 0x{parts:x}");
-        if (parts >= 1 << 4)
-            Needs(7, "a part of the command");
         if ((parts & 1) != 0 && Number() is > 7 and var format)
             throw Unknown($"the record of format {format}");
         if ((parts & 4) != 0)
@@ -122,7 +100,7 @@ internal ref struct ReleasedCommand
     {
         switch (operation)
         {
-            case 1 or 4: // Get, Delete
+            case 1 or 4 or 20: // Get, Delete, Alarm
                 Bytes();
                 break;
             case 2 or 3: // Put, Append
@@ -148,12 +126,7 @@ internal ref struct ReleasedCommand
             case 13: // GrantLease
                 Numbers(2);
                 break;
-            case 20: // Alarm
-                Needs(4, "alarms");
-                Bytes();
-                break;
             case 32 or 33: // Call, Query
-                Needs(5, "classes");
                 Bytes();
                 Bytes();
                 break;
@@ -173,7 +146,6 @@ internal ref struct ReleasedCommand
             case 7:
                 break;
             case 14:
-                Needs(7, "shared renewals");
                 Numbers(Number());
                 break;
             case <= 11:

@@ -110,7 +110,7 @@ internal sealed class MemberChecks(KeySpace keys, IReadOnlyList<Exchange> calls,
             ? null
             : $"{what} is {value}, and was {_said[(what, of)].Value} for {_said[(what, of)].Call}";
 
-    /// <summary>Until the end of an upgrade, the hash includes the users, as that of older releases does.</summary>
+    /// <summary>Until the log has recorded a format, the hash includes the users.</summary>
     private string? AgreeOnHash(long revision, ulong hash, Exchange call) => call.WasUpgraded is { } wasUpgraded
         ? Agree(wasUpgraded ? "the hash" : "the hash with the users", revision, hash, call)
         : null;

@@ -1,7 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Server;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Checks;
 
@@ -16,19 +15,16 @@ internal static class WorkingVoters
     /// <param name="serverOf">Returns the last server that a member has had.</param>
     public static void Appended(KvServer leader, Configuration members, Func<NodeId, KvServer?> serverOf)
     {
-        if (leader.Replica.Raft.Role != Role.Leader || !KnowsBacklogs(leader))
+        if (leader.Replica.Raft.Role != Role.Leader)
             return;
         foreach (var member in members.Members.Where(each => each.Role == MemberRole.IncomingVoter))
         {
             if (serverOf(member.Id) is { Replica: { IsStopped: false, State.IsRestoring: true } } learner
-                && !learner.Node.Loop.IsStopped && KnowsBacklogs(learner))
+                && !learner.Node.Loop.IsStopped)
             {
                 throw new InvariantViolationException(
                     Property, $"{leader.Replica.Raft.Id} promotes {member.Id}, which still restores its snapshot");
             }
         }
     }
-
-    private static bool KnowsBacklogs(KvServer server) =>
-        server.Node.Options.Versions.Newest >= ProtocolVersions.WithApplyBacklog;
 }

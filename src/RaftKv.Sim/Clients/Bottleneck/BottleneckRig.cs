@@ -42,8 +42,6 @@ internal sealed class BottleneckRig
                 new EtcdServices(server, options, platform, EtcdLimits.Default, new QuickHasher(platform, () => 1));
         }
 
-        foreach (var follower in Settings.HasOlderFollowers ? cluster.Machines.Skip(1) : [])
-            follower.Protocol = ProtocolVersions.WithCheckedTimers;
         foreach (var host in cluster.Hosts.Append(_host))
             host.Start();
         Operator = NewClerk(Waiting.Patience);

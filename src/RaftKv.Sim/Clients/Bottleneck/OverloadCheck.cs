@@ -47,8 +47,8 @@ internal sealed class OverloadCheck(BottleneckRig rig)
             CheckBurst();
         else
             CheckSlowDisks();
-        // An older leader lacks what is checked here, and with several groups the leaders would move back.
-        if (rig.Settings.HasOlderFollowers || rig.Cluster.SideGroups.Count > 0)
+        // With several groups the leaders would move back.
+        if (rig.Cluster.SideGroups.Count > 0)
             return;
         if (rig.Settings.Place != BottleneckPlace.ClientLinks)
             CheckTransfer();

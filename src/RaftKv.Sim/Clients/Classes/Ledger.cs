@@ -119,7 +119,7 @@ internal class Ledger
         DrawsAwkward = false,
     };
 
-    /// <summary>Sets a timer. Its note may be null, which only the rules of release 0.4.0 accept.</summary>
+    /// <summary>Sets a timer. Its note may be null, which only the rules of format 6 accept.</summary>
     private void RemindAt(DateTimeOffset time, string? note)
     {
         try

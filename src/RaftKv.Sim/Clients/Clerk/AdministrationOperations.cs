@@ -68,18 +68,14 @@ internal sealed class AdministrationOperations(
             : member.Role == MemberRole.Learner ? (new(MemberChangeKind.Promote, member.Id), MemberRole.Voter)
             : (new(MemberChangeKind.Demote, member.Id), learner);
         job.MayBeRejected = true;
-        var usesExtension = job.Draw.OneIn(4);
-        var settles = !usesExtension && job.Draw.OneIn(2);
-        var isForced = !usesExtension && !settles && job.Draw.OneIn(3);
+        var settles = job.Draw.OneIn(2);
+        var isForced = !settles && job.Draw.OneIn(3);
         job.Specify($"{change.Kind} {change.Id}{(isForced ? ", forced" : "")}");
         if (isForced)
             cluster.Current.Groups[0].Quorum.NoteForced(change.Id);
-#pragma warning disable CS0618 // Programs that were written against a release call the extension method.
-        var now = await (usesExtension
-            ? ClerkMemberExtensions.ChangeMembersAsync(job.Clerk, [change], job.Token)
-            : settles ? SettledChange.MakeAsync(job.Clerk, change, force: false, job.Token)
+        var now = await (settles
+            ? SettledChange.MakeAsync(job.Clerk, change, force: false, job.Token)
             : job.Clerk.ChangeMembersAsync([change], isForced, job.Token));
-#pragma warning restore CS0618
         _openChanges--;
         job.Require(
             !now.IsJoint && (!isAlone || changes != _changes || now.Find(change.Id)?.Role == role), Property,

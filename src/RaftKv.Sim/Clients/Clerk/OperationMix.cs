@@ -82,7 +82,7 @@ internal sealed class OperationMix
     {
         if (Store.Users is not null && ClerkUsers.UserOn(host) != Accounts.Root)
             return Swarm.Weighted(choose, "operation", _weightsWithoutRoot);
-        // Until the operator has upgraded the nodes of the first release, they refuse all that needs a history.
+        // Until its history has begun, a store refuses all that needs one.
         var mayBeRefused = _configuration.Operator is not null && Store.Oracles.Any(each => each.Present.BeganAt == 0);
         return Swarm.Weighted(choose, "operation", mayBeRefused ? _weightsWithoutHistory : _weights);
     }

@@ -86,11 +86,8 @@ internal sealed class StoreClient : RepeatingFaults
     }
 
     /// <summary>Runs an operation that is no incident.</summary>
-    public void Run(Func<Job, Task> operation)
-    {
-        var lanes = _configuration.HasOwnLanes ? Lanes.Cluster.Errands : Lanes.Former.Errands;
-        _host.Post(() => Run(operation, World.Decisions.Stream(lanes[_host.Index]), null));
-    }
+    public void Run(Func<Job, Task> operation) =>
+        _host.Post(() => Run(operation, World.Decisions.Stream(Lanes.Cluster.Errands[_host.Index]), null));
 
     /// <summary>Runs an operation as a part of the present incident.</summary>
     public void RunInIncident(Func<Job, Task> operation, IDecisions choose)

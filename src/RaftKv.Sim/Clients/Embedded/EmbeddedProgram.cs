@@ -89,7 +89,7 @@ internal sealed class EmbeddedProgram
     public KvServer? Store { get; private set; }
 
     private ProtocolVersions Versions =>
-        IsOlder ? ProtocolVersions.Supported with { Newest = ProtocolVersions.WithTraces } : ProtocolVersions.Supported;
+        ProtocolVersions.Supported with { Newest = IsOlder ? Machine.LastProtocol : Machine.NewestProtocol };
 
     /// <summary>The data directory, for the process that runs now.</summary>
     public IDisk OpenDirectory() => new Subdirectory(Host.Platform!.Disk, Directory, () => Task.CompletedTask);

@@ -67,9 +67,7 @@ internal sealed class SpaceOperations(EtcdClient client, Func<IMessage, Task<Exc
             return;
         }
 
-        // A leader raises no alarm before it has met every member in this release.
-        var hasAlarms = _notes.Configuration.Raft.OlderServers == 0;
-        for (var waits = 0; hasAlarms && (await ListAsync(AlarmType.Nospace)).Count == 0; waits++)
+        for (var waits = 0; (await ListAsync(AlarmType.Nospace)).Count == 0; waits++)
         {
             if (waits == Timeouts)
             {

@@ -25,11 +25,7 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
         if (frame.Kind == FrameKind.Hello && _hello is null && Hello.TryRead(frame.Body, out var hello, out _))
             _hello = hello;
         else if (frame.Kind == FrameKind.Request && frame.Correlation > _lastRequest)
-            CheckRequest(frame);
-        else if (frame.Kind == FrameKind.PeerMessage && frame.Route.Service != ServiceId.FullHeap && _hello is not null)
-            CheckMessage(frame);
-        else if (frame.Kind == FrameKind.Cancellation && _told.Version < ProtocolVersions.WithProgress && !IsFaulty)
-            Fail($"has protocol {_told.Version}, but {remote} sends it a cancellation");
+            _unanswered.Add(_lastRequest = frame.Correlation, frame.Route);
     }
 
     public void Sending(in Frame frame)
@@ -45,51 +41,10 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
             CheckResponse(frame, route.Group);
     }
 
-    private void CheckRequest(in Frame frame)
-    {
-        _lastRequest = frame.Correlation;
-        _unanswered.Add(frame.Correlation, frame.Route);
-
-        // A simulated server of an older release understands everything, so it would not complain.
-        if (frame.Route.Service != ServiceId.KeyValue || _told.Version >= ProtocolVersions.WithAllKeys || IsFaulty)
-            return;
-        CommandCodec.Read(frame.Body, int.MaxValue, out var command);
-        if (command?.Request is { IsOfEtcd: true } sent
-            && (AllKeysRules.AreNeededBy(sent) || AllKeysRules.PutsLowKey(sent)))
-            Fail($"has protocol {_told.Version}, but {remote} sends it {sent}");
-    }
-
-    private void CheckMessage(in Frame frame)
-    {
-        if (frame.Route.Service == ServiceId.Arrivals && _told.Version < ProtocolVersions.WithProgress && !IsFaulty)
-            Fail($"has protocol {_told.Version}, but {remote} reports the parts of a message");
-        if (frame.Route.Service == ServiceId.Reports && _told.Version < ProtocolVersions.WithReports && !IsFaulty)
-            Fail($"has protocol {_told.Version}, but {remote} reports its disk");
-        if (frame.Route.Service == ServiceId.Commands)
-        {
-            if (_told.Version < ProtocolVersions.WithForwarding && !IsFaulty)
-                Fail($"has protocol {_told.Version}, but {remote} sends it a message about a command");
-            return;
-        }
-
-        if (IsFaulty || !MessageCodec.TryRead(frame.Body, out var message, out _))
-            return;
-        var needed = message.Kind switch
-        {
-            MessageKind.AppendEntries when message.AppendEntries.TakesNoLease => ProtocolVersions.WithFastFailover,
-            MessageKind.AppendReply when message.AppendReply.UnappliedKilobytes != 0 =>
-                ProtocolVersions.WithApplyBacklog,
-            MessageKind.AppendReply when message.AppendReply.Promise != TimeSpan.Zero => ProtocolVersions.WithPromises,
-            _ => 0,
-        };
-        if (_told.Version < needed)
-            Fail($"has protocol {_told.Version}, but {remote} sends it {message}");
-    }
-
     private void CheckReport(in Frame frame)
     {
-        if (_told.Version < ProtocolVersions.WithProgress || _hello!.ProgressInterval == TimeSpan.Zero)
-            Fail($"reports progress to {remote}, which cannot read that");
+        if (_hello!.ProgressInterval == TimeSpan.Zero)
+            Fail($"reports progress to {remote}, which has not asked for that");
         else if (!ProgressReport.TryRead(frame.Body, out var report, out var error))
             Fail($"sends a report that cannot be read: {error}");
         else if (!report.Advancing.Concat(report.Following).All(_unanswered.ContainsKey))

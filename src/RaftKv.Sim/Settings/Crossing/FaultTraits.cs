@@ -108,7 +108,7 @@ internal static class FaultTraits
         seed => seed.ClusterFaults.UpgradesFrom > 0,
         seed => seed.Availability is { HasSpareVoter: false }
             ? seed
-            : With(seed, seed.ClusterFaults with { UpgradesFrom = ProtocolVersions.WithParts }));
+            : With(seed, seed.ClusterFaults with { UpgradesFrom = ProtocolVersions.Supported.Oldest }));
 
     public static Trait MemberChanges { get; } = new(
         "changes of members",

@@ -64,7 +64,7 @@ public sealed class Configuration : IEquatable<Configuration>
 
     /// <summary>
     /// Whether the cluster was made from another cluster's data, by a restore or a recovery. <see cref="Founding"/>
-    /// has a mark then, which releases before 0.2.0 did not set.
+    /// has a mark then, unless the restore is older than that mark.
     /// </summary>
     internal bool IsRestored => Founding >> MarkShift == RestoredMark;
 

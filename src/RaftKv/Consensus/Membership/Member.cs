@@ -31,10 +31,7 @@ public readonly record struct Member(NodeId Id, string Address, MemberRole Role)
     /// <summary>The longest address, in bytes of UTF-8.</summary>
     public const int MaxAddressBytes = 255;
 
-    /// <summary>
-    /// A text about the member, which the core does not interpret; <see langword="null"/>: none. Releases before
-    /// protocol 4 cannot read a configuration with notes.
-    /// </summary>
+    /// <summary>A text about the member, which the core does not interpret; <see langword="null"/>: none.</summary>
     internal string? Note { get; init; }
 
     /// <summary>Whether the member votes in C_new, or in the only configuration.</summary>

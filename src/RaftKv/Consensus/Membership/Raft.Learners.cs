@@ -61,10 +61,7 @@ public sealed partial class Raft
             follower.MeasureCatchUp(Log.LastIndex, _now);
     }
 
-    /// <summary>
-    /// Says how far a learner is, as a text and as its figure. The text has no figure of this leader's log, because a
-    /// client before 0.12.0 takes each new text for progress.
-    /// </summary>
+    /// <summary>Says how far a learner is, as a text and as its figure.</summary>
     private (string Text, long Figure) DescribeCatchUp(Progress learner)
     {
         var behind = $"{learner.Id.Name} has not caught up with the log yet";

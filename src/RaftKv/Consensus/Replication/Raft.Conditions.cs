@@ -1,7 +1,7 @@
 namespace RaftKv.Consensus;
 
 // The leader's view of each follower's condition. A follower says that it is behind, by the backlog in its replies. The
-// leader sees by itself that one is stuck, also one of an older release: it answers, but its log stands still.
+// leader sees by itself that one is stuck: it answers, but its log stands still.
 public sealed partial class Raft
 {
     /// <summary>For how many election timeouts a member may fail to keep up before its condition changes.</summary>

@@ -22,7 +22,7 @@ public sealed record FollowerStatus(NodeId Id)
     /// <summary>Whether the follower is still behind after several snapshots in a row.</summary>
     internal bool RepeatsSnapshots { get; init; }
 
-    /// <summary>The follower's condition, as far as its leader can tell. A leader before 0.12.0 does not say.</summary>
+    /// <summary>The follower's condition, as far as its leader can tell.</summary>
     internal MemberCondition Condition { get; init; }
 
     /// <summary>Why the follower refuses the leader; <see langword="null"/> if it does not.</summary>

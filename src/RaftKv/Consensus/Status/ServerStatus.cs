@@ -18,7 +18,7 @@ public sealed record ServerStatus(
     /// <summary>The age of the oldest write to the log that is not durable.</summary>
     public TimeSpan DiskDelay { get; init; }
 
-    /// <summary>The server's own condition. A server before 0.12.0 does not say.</summary>
+    /// <summary>The server's own condition.</summary>
     internal MemberCondition Condition { get; init; }
 
     /// <summary>Why the server is not current, for the operator.</summary>
@@ -42,16 +42,16 @@ public sealed record ServerStatus(
     /// <summary>The quota for that size. Beyond it, a leader refuses writes. 0: no quota.</summary>
     public long MaxStoreBytes { get; init; }
 
-    /// <summary>The heap that the keys of this shard take; 0 without shards, and before 0.10.0.</summary>
+    /// <summary>The heap that the keys of this shard take; 0 without shards.</summary>
     internal long ShardMemoryBytes { get; init; }
 
     /// <summary>The limit of the node's heap; 0: none, or unknown. Only a controller reports it.</summary>
     internal long NodeMemoryBytes { get; init; }
 
-    /// <summary>How many groups the node runs and leads. Both are 0 if it has only one, and before 0.10.0.</summary>
+    /// <summary>How many groups the node runs and leads. Both are 0 if it has only one.</summary>
     internal (int All, int Led) Groups { get; init; }
 
-    /// <summary>See <see cref="RaftOptions.ElectionPriority"/>. It is the highest before 0.11.0.</summary>
+    /// <summary>See <see cref="RaftOptions.ElectionPriority"/>.</summary>
     internal int ElectionPriority { get; init; } = RaftOptions.HighestPriority;
 
     /// <summary>Whether the state contains a command that a build has applied although it refused it.</summary>
@@ -87,10 +87,7 @@ public sealed record ServerStatus(
     /// <summary>The most client sessions that this server allows as the leader.</summary>
     public int MaxSessions { get; init; }
 
-    /// <summary>
-    /// Faults that make the server's health check fail until an operator acts, each with its remedy. Servers before
-    /// release 0.2.0 report none.
-    /// </summary>
+    /// <summary>Faults that make the server's health check fail until an operator acts, each with its remedy.</summary>
     public IReadOnlyList<string> Faults { get; init; } = [];
 
     /// <summary>Faults that lie ahead, such as a certificate that expires soon.</summary>
@@ -111,7 +108,7 @@ public sealed record ServerStatus(
     /// <summary>The version of that class which is in force.</summary>
     internal int ClassVersion { get; init; }
 
-    /// <summary>The release that the server runs, such as 0.3.0. It is empty for the releases before that.</summary>
+    /// <summary>The release that the server runs, such as 0.13.0.</summary>
     public string Release { get; init; } = "";
 
     /// <summary>The words of <see cref="Content"/>.</summary>

@@ -3,7 +3,7 @@ using System.Text;
 namespace RaftKv.KeyValue;
 
 /// <summary>A version of a <see cref="IHostedClass"/>.</summary>
-/// <param name="Number">Its number; 0: the class has none, and follows the rules of release 0.3.0.</param>
+/// <param name="Number">Its number; 0: the class has none.</param>
 /// <param name="Schema">Its commands and fields, in a form that only the class reads.</param>
 internal sealed record HostedVersion(int Number, string Schema)
 {

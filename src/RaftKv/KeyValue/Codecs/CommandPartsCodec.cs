@@ -17,7 +17,7 @@ internal static class CommandPartsCodec
         Class = 1 << 3,
         HidesOwnWrites = 1 << 4,
 
-        /// <summary>Has no field. Release 0.4.0 accepts any protocol version, but refuses this flag.</summary>
+        /// <summary>Has no field. It marks a recorded format above 6.</summary>
         NewerProtocol = 1 << 5,
     }
 

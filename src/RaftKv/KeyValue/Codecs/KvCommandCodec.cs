@@ -6,7 +6,7 @@ namespace RaftKv.KeyValue;
 /// Encodes commands for the log: version (5 if only a store with history can run the command, otherwise 4), time,
 /// client id (8 bytes, little-endian), request id, distance to the first unacknowledged request, the request as in
 /// <see cref="KvRequestCodec"/>, and its limits as in <see cref="KvLimitsCodec"/>. Numbers are base-128 varints.
-/// Version 3, of the first release, has no quota among the limits. Version 6 has the fields of version 5, then a flag
+/// Version 3 has no quota among the limits. Version 6 has the fields of version 5, then a flag
 /// for <see cref="KvLimits.HasEtcdRules"/> and the ranges of <see cref="KvRequest.Forbidden"/>, of which it needs one,
 /// unless it is an Alarm. Version 7 has the fields of version 6, for a request that needs <see cref="AllKeysRules"/>.
 /// Version 8 has the parts of <see cref="CommandPartsCodec"/>, and then a whole command of version 4 to 7.
@@ -18,13 +18,13 @@ namespace RaftKv.KeyValue;
 /// </remarks>
 internal static class KvCommandCodec
 {
-    private const int FirstRelease = 3;
+    private const int WithoutQuota = 3;
     private const int WithoutHistory = 4;
     private const int WithHistory = 5;
     private const int WithEtcdRules = 6;
     private const int WithAllKeys = 7;
     private const int WithParts = 8;
-    private static readonly FormatVersions _versions = new(FirstRelease, WithParts);
+    private static readonly FormatVersions _versions = new(WithoutQuota, WithParts);
 
     /// <summary>Encodes a command. It must have passed <see cref="KvLimits.Problem(KvCommand)"/>.</summary>
     public static byte[] Encode(KvCommand command)
@@ -52,7 +52,7 @@ internal static class KvCommandCodec
             TimeMs = head.TimeMs,
             Limits = limits,
             Parts = head.Parts,
-            IsOfFirstRelease = head.Version == FirstRelease,
+            IsOfVersion3 = head.Version == WithoutQuota,
         };
     }
 
@@ -92,10 +92,10 @@ internal static class KvCommandCodec
     {
         if (version == WithAllKeys)
             request = AllKeysRules.Hide(request);
-        var least = VersionOf(request, version == FirstRelease, hasEtcdRules: false);
+        var least = VersionOf(request, version == WithoutQuota, hasEtcdRules: false);
         if (version == WithEtcdRules ? least == WithAllKeys : version != least)
             throw reader.Malformed("version", $"is {version} for a {request.Operation}");
-        var limits = KvLimitsCodec.Read(ref reader, request, hasQuota: version != FirstRelease);
+        var limits = KvLimitsCodec.Read(ref reader, request, hasQuota: version != WithoutQuota);
         if (version >= WithEtcdRules)
         {
             limits = limits with { HasEtcdRules = reader.Flag("whether etcd's rules apply") };
@@ -113,12 +113,12 @@ internal static class KvCommandCodec
     private static bool KnowsEtcdRules(KvRequest request) =>
         request.Operation is KvOperation.Transaction or KvOperation.DeleteRange;
 
-    private static int VersionOf(KvRequest request, bool isOfFirstRelease, bool hasEtcdRules) =>
+    private static int VersionOf(KvRequest request, bool isOfVersion3, bool hasEtcdRules) =>
         AllKeysRules.AreNeededBy(request) ? WithAllKeys
         : (hasEtcdRules && KnowsEtcdRules(request)) || request.Forbidden is { Count: > 0 }
             || request.Operation == KvOperation.Alarm ? WithEtcdRules
         : request.NeedsHistory ? WithHistory
-        : isOfFirstRelease ? FirstRelease
+        : isOfVersion3 ? WithoutQuota
         : WithoutHistory;
 
     private static void Write(ref SpanWriter writer, KvCommand command)
@@ -129,14 +129,14 @@ internal static class KvCommandCodec
             CommandPartsCodec.Write(ref writer, command.Parts);
         }
 
-        var version = VersionOf(command.Request, command.IsOfFirstRelease, command.Limits.HasEtcdRules);
+        var version = VersionOf(command.Request, command.IsOfVersion3, command.Limits.HasEtcdRules);
         writer.Byte((byte)version);
         writer.Varint((ulong)command.TimeMs);
         writer.Fixed64(command.ClientId.Value);
         writer.Varint(command.RequestId.Value);
         writer.Varint(command.RequestId.Value - command.FirstUnacknowledged.Value);
         KvRequestCodec.Write(ref writer, command.Request);
-        KvLimitsCodec.Write(ref writer, command.Request, command.Limits, hasQuota: version != FirstRelease);
+        KvLimitsCodec.Write(ref writer, command.Request, command.Limits, hasQuota: version != WithoutQuota);
         if (version < WithEtcdRules)
             return;
         writer.Flag(command.Limits.HasEtcdRules && KnowsEtcdRules(command.Request));

@@ -21,7 +21,7 @@ internal sealed class KvDispatch(KvStateMachine machine)
     public KvResult Begin(LogIndex index, KvCommand command)
     {
         _session = null;
-        _state.Sessions.Advance(command.TimeMs, command.IsOfFirstRelease);
+        _state.Sessions.Advance(command.TimeMs, command.IsOfVersion3);
         _state.Format.Record(command.Parts.Protocol);
         if (command.Operation == KvOperation.Call)
             _state.Class.Apply(index, command.Parts.Class, command.Request, _state.Format.ChecksTimers);
@@ -46,7 +46,7 @@ internal sealed class KvDispatch(KvStateMachine machine)
         if (command.Operation == KvOperation.OpenSession)
         {
             var opened = _state.Sessions.Open(
-                index, command.ClientId, command.Limits, command.IsOfFirstRelease, command.Parts.Caller?.User ?? 0);
+                index, command.ClientId, command.Limits, command.IsOfVersion3, command.Parts.Caller?.User ?? 0);
             return opened with { Revision = _state.Revision };
         }
 

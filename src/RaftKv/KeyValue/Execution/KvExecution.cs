@@ -161,7 +161,7 @@ internal sealed class KvExecution
     private KvResult Rejection() => new(KvStatus.Rejected)
     {
         Refusal = _run.Refusal,
-        // Older releases say that a swap succeeded whose new value was refused. All members must agree.
+        // A swap whose new value was refused counts as succeeded. Stored results say so, and a replay must agree.
         Succeeded = _run.Request.Operation == KvOperation.CompareAndSwap,
     };
 

@@ -7,9 +7,9 @@ namespace RaftKv.KeyValue;
 /// The state that a snapshot contains. A restore builds a new one, so nothing of the old state remains.
 /// </summary>
 /// <remarks>
-/// History begins with a command of the log (<see cref="KvOperation.BeginHistory"/>), when no member runs an older
-/// release any more. Until then, the state, its hash and its snapshots are those of older releases, and the history
-/// contains only the changes of the current command, so that they can be taken back.
+/// History begins with a command of the log (<see cref="KvOperation.BeginHistory"/>). Until then, the state, its hash
+/// and its snapshots have no revisions, and the history contains only the changes of the current command, so that they
+/// can be taken back.
 /// <para>
 /// The present keys are in an <see cref="IKvStore"/>, and their old versions in the <see cref="KvHistory"/>.
 /// <see cref="KvDispatch"/> takes a command through its session to <see cref="KvExecution"/>, which runs the request on

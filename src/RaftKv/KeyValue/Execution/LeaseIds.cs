@@ -19,7 +19,7 @@ internal static class LeaseIds
         return command with { Request = command.Request with { Lease = id } };
     }
 
-    /// <summary>The id for a grant that is in the log without one, as older leaders propose it.</summary>
+    /// <summary>The id for a grant that is in the log without one, as in old logs.</summary>
     public static long AtIndex(LogIndex index, ClientId client) =>
         PositiveAndOdd(HashMixer.Mix(client.Value, (ulong)index.Value));
 

@@ -6,7 +6,7 @@ namespace RaftKv.KeyValue;
 /// </summary>
 /// <remarks>
 /// Each replica may do this alone. No read reaches back to these values, and no hash covers them. The records get the
-/// form of a deletion in a compacted snapshot of etcd, which older releases read, too.
+/// form of a deletion in a compacted snapshot of etcd.
 /// </remarks>
 internal sealed class DeletedValues(KvState state)
 {

@@ -15,7 +15,7 @@ internal static class InternalHistory
     {
         if (!AppliesTo(request, state))
             return false;
-        // Releases before 0.3.0 let clients append to these keys. Such a record needs the value after it.
+        // In an old log, clients may append to these keys. Such a record needs the value after it.
         var last = state.Store.Find(request.Key)?.LastRecord ?? 0;
         return last < state.History.Start || state.History.Read(last).Form <= HistoryRecord.Full;
     }

@@ -2,7 +2,7 @@ namespace RaftKv.KeyValue;
 
 /// <summary>
 /// The leader's additions to a command, beside its time and limits. Clients cannot send any of them. A command with a
-/// part has version 8, which releases before 0.4.0 cannot read.
+/// part has version 8.
 /// </summary>
 internal sealed record CommandParts
 {
@@ -17,7 +17,7 @@ internal sealed record CommandParts
 
     /// <summary>
     /// Whether a transaction's read of the newest revision does not see the writes of that transaction. Without this
-    /// part it does, as in releases before 0.5.0, which cannot read the part.
+    /// part it does, as in logs before format 7.
     /// </summary>
     public bool HidesOwnWrites { get; init; }
 

@@ -57,10 +57,10 @@ public sealed record KvCommand(
     public KvLimits Limits { get; init; } = KvLimits.Default;
 
     /// <summary>
-    /// Whether the first release (34dd2e9) wrote the command to the log. Its rules for sessions then apply, because
+    /// Whether the log has the command in version 3. That version's rules for sessions then apply, because
     /// clients and snapshots have the results of those rules.
     /// </summary>
-    internal bool IsOfFirstRelease { get; init; }
+    internal bool IsOfVersion3 { get; init; }
 
     /// <summary>The leader's additions, if all members can read them.</summary>
     internal CommandParts Parts { get; init; } = CommandParts.None;

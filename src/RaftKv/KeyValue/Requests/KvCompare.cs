@@ -37,7 +37,7 @@ public sealed record KvCompare(KvKey Key, ReadOnlyMemory<byte>? Expected)
     /// </summary>
     public KvScan? Range { get; init; }
 
-    /// <summary>Whether every release understands the condition.</summary>
+    /// <summary>Whether a store without history understands the condition.</summary>
     internal bool IsPlain =>
         Target == KvTarget.Value && Relation == KvRelation.Equal && Number == 0 && Range is null;
 

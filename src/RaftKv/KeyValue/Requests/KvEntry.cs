@@ -95,7 +95,7 @@ internal sealed class KvEntry
     /// <summary>A hash of key and value. It does not depend on how the value was written.</summary>
     public ulong Digest => HashMixer.Mix(HashMixer.Mix(XxHash3.HashToUInt64(_key), (ulong)_length), _valueHash);
 
-    /// <summary>A hash of the whole entry. Without revisions, it is that of older releases.</summary>
+    /// <summary>A hash of the whole entry. Without revisions, it is that of snapshots before history.</summary>
     public ulong StateDigest => ModRevision == 0 ? Digest : HashMixer.Mix(
         Digest,
         HashMixer.Mix(

@@ -90,7 +90,7 @@ public sealed record KvLimits
 
     /// <summary>
     /// Whether a Transaction or DeleteRange runs as in etcd: all compares see the state before the outermost
-    /// transaction, and a range may have any number of keys. Older releases cannot apply such a command.
+    /// transaction, and a range may have any number of keys. Such a command has version 6 or later.
     /// </summary>
     internal bool HasEtcdRules { get; init; }
 

@@ -58,10 +58,7 @@ public sealed record KvReply(KvResult Result, string? LeaderAddress = null, KvMe
     /// <summary>The server's own status, if an administrator asked for it.</summary>
     public ServerStatus? Server { get; init; }
 
-    /// <summary>
-    /// For a promotion that has to wait, a number that changes while the learner advances. A leader before 0.12.0 gives
-    /// none.
-    /// </summary>
+    /// <summary>For a promotion that has to wait, a number that changes while the learner advances.</summary>
     internal long? CatchUp { get; init; }
 
     /// <summary>The status of the command.</summary>

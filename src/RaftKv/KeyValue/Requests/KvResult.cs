@@ -13,7 +13,7 @@ namespace RaftKv.KeyValue;
 /// <param name="Detail">
 /// Why the command was not applied, as text for the user. Not part of the replicated state.
 /// </param>
-public readonly partial record struct KvResult(
+public readonly record struct KvResult(
     KvStatus Status, ReadOnlyMemory<byte>? Value = null, string? Detail = null)
 {
     // The text, or the KvRefusal that provides it. They share one field because transactions have many results.

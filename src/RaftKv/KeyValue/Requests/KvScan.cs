@@ -31,7 +31,7 @@ public sealed record KvScan
     /// <summary>Whether the reader needs no values. It is not sent, so a result may have them anyway.</summary>
     internal bool KeysOnly { get; init; }
 
-    /// <summary>Whether the range has an option that older releases do not know.</summary>
+    /// <summary>Whether the range has an option that needs history.</summary>
     internal bool HasOptions => Revision != 0 || CountOnly;
 
     /// <summary>Whether the range passes over the cluster's own keys. See <see cref="AllKeysRules"/>.</summary>

@@ -8,7 +8,7 @@ internal static class OperationTable
 {
     private static readonly OperationTraits _unknown = new()
     {
-        Since = 1,
+        NeedsHistory = false,
         Sender = OperationSender.Leader,
         Fields = OperationFields.Unknown,
         Options = OperationOptions.Ignored,
@@ -33,7 +33,7 @@ internal static class OperationTable
     {
         KvOperation.Get => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Program,
             Fields = OperationFields.Key,
             Options = OperationOptions.None,
@@ -47,7 +47,7 @@ internal static class OperationTable
         },
         KvOperation.Put => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Program,
             Fields = OperationFields.KeyAndValue,
             Options = OperationOptions.All,
@@ -61,7 +61,7 @@ internal static class OperationTable
         },
         KvOperation.Append => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Program,
             Fields = OperationFields.KeyAndValue,
             Options = OperationOptions.None,
@@ -75,7 +75,7 @@ internal static class OperationTable
         },
         KvOperation.Delete => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Program,
             Fields = OperationFields.Key,
             Options = OperationOptions.ReturnPrevious,
@@ -89,7 +89,7 @@ internal static class OperationTable
         },
         KvOperation.CompareAndSwap => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Program,
             Fields = OperationFields.Swap,
             Options = OperationOptions.None,
@@ -103,7 +103,7 @@ internal static class OperationTable
         },
         KvOperation.Scan => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Program,
             Fields = OperationFields.Range,
             Options = OperationOptions.Ignored,
@@ -117,7 +117,7 @@ internal static class OperationTable
         },
         KvOperation.Transaction => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Program,
             Fields = OperationFields.Transaction,
             Options = OperationOptions.Ignored,
@@ -131,7 +131,7 @@ internal static class OperationTable
         },
         KvOperation.OpenSession => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Clerk,
             Fields = OperationFields.None,
             Options = OperationOptions.None,
@@ -145,7 +145,7 @@ internal static class OperationTable
         },
         KvOperation.KeepAlive => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Clerk,
             Fields = OperationFields.None,
             Options = OperationOptions.None,
@@ -159,7 +159,7 @@ internal static class OperationTable
         },
         KvOperation.CloseSession => new()
         {
-            Since = 1,
+            NeedsHistory = false,
             Sender = OperationSender.Clerk,
             Fields = OperationFields.None,
             Options = OperationOptions.None,
@@ -173,7 +173,7 @@ internal static class OperationTable
         },
         KvOperation.DeleteRange => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Range,
             Options = OperationOptions.ReturnPrevious,
@@ -187,7 +187,7 @@ internal static class OperationTable
         },
         KvOperation.Compact => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Revision,
             Options = OperationOptions.Ignored,
@@ -201,7 +201,7 @@ internal static class OperationTable
         },
         KvOperation.GrantLease => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.LeaseAndTime,
             Options = OperationOptions.Ignored,
@@ -215,7 +215,7 @@ internal static class OperationTable
         },
         KvOperation.KeepLease => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Lease,
             Options = OperationOptions.Ignored,
@@ -229,7 +229,7 @@ internal static class OperationTable
         },
         KvOperation.RevokeLease => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Lease,
             Options = OperationOptions.Ignored,
@@ -243,7 +243,7 @@ internal static class OperationTable
         },
         KvOperation.ReadLeases => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Lease,
             Options = OperationOptions.Ignored,
@@ -257,7 +257,7 @@ internal static class OperationTable
         },
         KvOperation.Watch => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Watch,
             Options = OperationOptions.Ignored,
@@ -271,7 +271,7 @@ internal static class OperationTable
         },
         KvOperation.BeginHistory or KvOperation.ExpireLeases => new()
         {
-            Since = 2,
+            NeedsHistory = true,
             Sender = OperationSender.Leader,
             Fields = OperationFields.None,
             Options = OperationOptions.Ignored,
@@ -285,7 +285,7 @@ internal static class OperationTable
         },
         KvOperation.Alarm => new()
         {
-            Since = 4,
+            NeedsHistory = true,
             Sender = OperationSender.Member,
             Fields = OperationFields.Alarm,
             Options = OperationOptions.Ignored,
@@ -299,7 +299,7 @@ internal static class OperationTable
         },
         KvOperation.Call => new()
         {
-            Since = 5,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Method,
             Options = OperationOptions.Ignored,
@@ -313,7 +313,7 @@ internal static class OperationTable
         },
         KvOperation.Query => new()
         {
-            Since = 5,
+            NeedsHistory = true,
             Sender = OperationSender.Program,
             Fields = OperationFields.Method,
             Options = OperationOptions.Ignored,

@@ -7,10 +7,13 @@ namespace RaftKv.KeyValue;
 internal sealed class OperationTraits
 {
     /// <summary>
-    /// The first protocol version whose servers know the operation. The leader keeps it out of the log until all
-    /// members have that version.
+    /// The first protocol version whose servers know the operation; 0 if all supported ones do. The leader keeps it
+    /// out of the log until all members have that version.
     /// </summary>
-    public required int Since { get; init; }
+    public int Since { get; init; }
+
+    /// <summary>Whether only a store with history can run the operation.</summary>
+    public required bool NeedsHistory { get; init; }
 
     public required OperationSender Sender { get; init; }
 

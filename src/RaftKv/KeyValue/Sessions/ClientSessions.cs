@@ -92,12 +92,12 @@ internal sealed class ClientSessions
     /// Advances to the time of a command, by at most a day. Removes the sessions that have expired by then.
     /// </summary>
     /// <param name="timeMs">The time of the command.</param>
-    /// <param name="isOfFirstRelease">See <see cref="KvCommand.IsOfFirstRelease"/>. Its steps had no limit.</param>
-    public void Advance(long timeMs, bool isOfFirstRelease)
+    /// <param name="isOfVersion3">See <see cref="KvCommand.IsOfVersion3"/>. Its steps had no limit.</param>
+    public void Advance(long timeMs, bool isOfVersion3)
     {
         // A new leader's clock may be behind the old one's. A forged command may have a time at the end of all times:
         // if the clock went there, it would stand still from then on, and no session would ever expire.
-        NowMs = Math.Max(NowMs, isOfFirstRelease ? timeMs : Math.Min(timeMs, NowMs + MaxStepMs));
+        NowMs = Math.Max(NowMs, isOfVersion3 ? timeMs : Math.Min(timeMs, NowMs + MaxStepMs));
         foreach (var group in _groups)
             while (group.Oldest is { } session && NowMs - session.LastUsedMs > session.TimeoutMs)
                 Remove(session);
@@ -109,13 +109,13 @@ internal sealed class ClientSessions
     /// A random number from the client. It makes ids unique even if the cluster was set up again.
     /// </param>
     /// <param name="limits">The limits of the server that proposed the entry.</param>
-    /// <param name="isOfFirstRelease">See <see cref="KvCommand.IsOfFirstRelease"/>.</param>
+    /// <param name="isOfVersion3">See <see cref="KvCommand.IsOfVersion3"/>.</param>
     /// <param name="owner">See <see cref="ClientSession.Owner"/>.</param>
-    public KvResult Open(LogIndex index, ClientId nonce, KvLimits limits, bool isOfFirstRelease, ulong owner)
+    public KvResult Open(LogIndex index, ClientId nonce, KvLimits limits, bool isOfVersion3, ulong owner)
     {
         if (Count >= limits.MaxSessions)
         {
-            if ((isOfFirstRelease ? IdleInFirstRelease() : _groups.Find(CanEvict)?.Oldest) is not { } idle)
+            if ((isOfVersion3 ? IdleInVersion3() : _groups.Find(CanEvict)?.Oldest) is not { } idle)
                 return KvResult.Refused(
                     KvStatus.Busy, KvReason.SessionsInUse, (ulong)Count, (ulong)limits.MaxSessions);
             Remove(idle);
@@ -186,10 +186,6 @@ internal sealed class ClientSessions
     /// <summary>See <see cref="ClientSession.Owner"/>; 0 if there is no such session.</summary>
     public ulong OwnerOf(ClientId client) => _byClient.GetValueOrDefault(client)?.Owner ?? 0;
 
-    /// <summary>See <see cref="ClientSession.FirstUnacknowledged"/>; the default if there is no such session.</summary>
-    public RequestId FirstUnacknowledgedOf(ClientId client) =>
-        _byClient.GetValueOrDefault(client)?.FirstUnacknowledged ?? default;
-
     private static KvResult Gone(KvCommand command) =>
         KvResult.Refused(KvStatus.Expired, KvReason.SessionGone, command.ClientId.Value);
 
@@ -197,9 +193,9 @@ internal sealed class ClientSessions
         group.Oldest is { } oldest && NowMs - oldest.LastUsedMs > Math.Min(group.TimeoutMs / 2, MaxGraceMs);
 
     /// <summary>
-    /// Finds an idle session by the first release's rule: unused for half of its timeout, with or without results.
+    /// Finds an idle session by the rule of version 3: unused for half of its timeout, with or without results.
     /// </summary>
-    private ClientSession? IdleInFirstRelease() => _groups.Select(group => group.Oldest).OfType<ClientSession>()
+    private ClientSession? IdleInVersion3() => _groups.Select(group => group.Oldest).OfType<ClientSession>()
         .Where(session => NowMs - session.LastUsedMs > session.TimeoutMs / 2)
         .MinBy(session => (session.TimeoutMs, session.LastUsed.Value));
 

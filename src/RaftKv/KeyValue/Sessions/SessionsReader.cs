@@ -5,7 +5,7 @@ namespace RaftKv.KeyValue;
 /// <summary>Reads the output of <see cref="SessionsCut"/>, in any number of blocks of whole items.</summary>
 internal sealed class SessionsReader(ClientSessions sessions, RecordedFormat format)
 {
-    private bool _isOfFirstRelease;
+    private bool _isOfVersion4;
     private bool _hasBegun;
     private ulong _groupsLeft;
     private (bool HaveResults, long TimeoutMs) _group;
@@ -21,9 +21,9 @@ internal sealed class SessionsReader(ClientSessions sessions, RecordedFormat for
     /// <summary>Whether a remembered result so far is a rejection.</summary>
     public bool HasRejections { get; private set; }
 
-    public void Read(ref SpanReader reader, ReadOnlySpan<byte> block, bool isOfFirstRelease)
+    public void Read(ref SpanReader reader, ReadOnlySpan<byte> block, bool isOfVersion4)
     {
-        _isOfFirstRelease = isOfFirstRelease;
+        _isOfVersion4 = isOfVersion4;
         if (!_hasBegun)
             Begin(ref reader);
         while (reader.Remaining > 0 && !IsComplete)
@@ -49,7 +49,7 @@ internal sealed class SessionsReader(ClientSessions sessions, RecordedFormat for
 
     private void ReadGroup(ref SpanReader reader)
     {
-        var haveResults = !_isOfFirstRelease && reader.Flag("whether sessions have results");
+        var haveResults = !_isOfVersion4 && reader.Flag("whether sessions have results");
         var group = (haveResults, KvLimitsCodec.Timeout(ref reader));
         if (group.CompareTo(_group) <= 0)
             throw reader.Malformed("session timeout", "is out of order");
@@ -76,7 +76,7 @@ internal sealed class SessionsReader(ClientSessions sessions, RecordedFormat for
             throw reader.Malformed("first unacknowledged request", "is 0");
         (_index, _lastUsedMs, _lastRequest) = (_index + further, _lastUsedMs + later, first - 1);
         _resultsLeft = reader.Varint("number of results");
-        if (!_isOfFirstRelease && _resultsLeft > 0 != _group.HaveResults)
+        if (!_isOfVersion4 && _resultsLeft > 0 != _group.HaveResults)
             throw reader.Malformed("number of results", $"is {_resultsLeft}");
         _session.Owner = format.IsRecorded ? reader.Varint("owner") : 0;
         _session.Use(new LogIndex((long)_index), (long)_lastUsedMs, new RequestId(first));
@@ -91,7 +91,7 @@ internal sealed class SessionsReader(ClientSessions sessions, RecordedFormat for
             throw reader.Malformed("request id", "is out of order");
         _lastRequest = request;
         var requestHash = format.IsRecorded ? reader.Varint("hash of the request") : 0;
-        var result = KvResultCodec.Read(ref reader, block, isOfFirstRelease: _isOfFirstRelease);
+        var result = KvResultCodec.Read(ref reader, block, isOfVersion4: _isOfVersion4);
         HasRejections |= result.Status == KvStatus.Rejected;
         sessions.Remember(_session!, new(new RequestId(request), result, requestHash));
         _resultsLeft--;

@@ -37,17 +37,17 @@ namespace RaftKv.KeyValue;
 internal static class KvSnapshot
 {
     /// <summary>
-    /// The version of the first release (34dd2e9). Its keys are in the order of UTF-16, its groups of sessions have no
+    /// The oldest version. Its keys are in the order of UTF-16, its groups of sessions have no
     /// flag, and its rejected results have a sentence as their reason.
     /// </summary>
-    public const byte FirstRelease = 4;
+    public const byte Version4 = 4;
 
     private const byte WithoutHistory = 5;
     private const byte WithHistory = 6;
     private const byte WithAlarms = 7;
     private const byte WithClass = 8;
     private const byte WithParts = 9;
-    private static readonly FormatVersions _versions = new(FirstRelease, WithParts);
+    private static readonly FormatVersions _versions = new(Version4, WithParts);
 
     private const byte EndOfChanges = 0;
     private const byte ChangedKey = 1;
@@ -230,10 +230,10 @@ internal static class KvSnapshot
     }
 
     public static void ReadEntry(
-        ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, ref KvKey? previousKey, bool isOfFirstRelease)
+        ref SpanReader reader, ReadOnlySpan<byte> block, KvState state, ref KvKey? previousKey, bool isOfVersion4)
     {
         var key = reader.Key("key");
-        if (isOfFirstRelease ? state.Store.Find(key) is not null : previousKey is not null && previousKey >= key)
+        if (isOfVersion4 ? state.Store.Find(key) is not null : previousKey is not null && previousKey >= key)
             throw reader.Malformed("key", "is out of order");
         var entry = new KvEntry(previousKey = key);
         entry.Put(block[reader.Bytes("value")]);

@@ -15,7 +15,7 @@ internal sealed class KvSnapshotReader
     private ulong _recordsLeft;
     private long _revision;
     private KvKey? _previousKey;
-    private bool _isOfFirstRelease;
+    private bool _isOfVersion4;
     private bool _hasClass;
 
     public KvSnapshotReader(KvOptions options)
@@ -57,7 +57,7 @@ internal sealed class KvSnapshotReader
         switch (_expected)
         {
             case Expected.Header:
-                _isOfFirstRelease = block is [KvSnapshot.FirstRelease, ..];
+                _isOfVersion4 = block is [KvSnapshot.Version4, ..];
                 (_entriesLeft, _recordsLeft) = KvSnapshot.ReadHeader(ref reader, block, _state, _leases);
                 ReadLeases(ref reader, block);
                 break;
@@ -68,7 +68,7 @@ internal sealed class KvSnapshotReader
                 ReadEntries(ref reader, block);
                 break;
             case Expected.Sessions:
-                _sessions.Read(ref reader, block, _isOfFirstRelease);
+                _sessions.Read(ref reader, block, _isOfVersion4);
                 if (_sessions.IsComplete)
                     _expected = _recordsLeft > 0 ? Expected.History : Expected.Hash;
                 break;
@@ -79,8 +79,8 @@ internal sealed class KvSnapshotReader
                 _hasClass = _state.Class.ReadBlock(ref reader, block);
                 break;
             case Expected.Hash:
-                // The hash of the first release includes the sentences of rejections, which are gone now.
-                if (_isOfFirstRelease && _sessions.HasRejections)
+                // The hash of version 4 includes the sentences of rejections, which are gone now.
+                if (_isOfVersion4 && _sessions.HasRejections)
                     reader.Fixed64("state hash");
                 else
                     KvSnapshot.ReadHash(ref reader, _state);
@@ -118,7 +118,7 @@ internal sealed class KvSnapshotReader
         }
 
         for (; reader.Remaining > 0 && _entriesLeft > 0; _entriesLeft--)
-            KvSnapshot.ReadEntry(ref reader, block, _state, ref _previousKey, _isOfFirstRelease);
+            KvSnapshot.ReadEntry(ref reader, block, _state, ref _previousKey, _isOfVersion4);
         _expected = _entriesLeft > 0 ? Expected.Entries : Expected.Sessions;
     }
 

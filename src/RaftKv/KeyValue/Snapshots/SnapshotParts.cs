@@ -4,8 +4,8 @@ namespace RaftKv.KeyValue;
 
 /// <summary>
 /// Encodes the optional parts of a state: a varint with a flag for each part that the state has, then the fields of
-/// those parts, in the order of their flags. Only a command with <see cref="CommandParts"/> may give a state a part,
-/// because releases before 0.4.0 cannot read its snapshots then. A state never loses a part.
+/// those parts, in the order of their flags. Only a command with <see cref="CommandParts"/> may give a state a part. A
+/// state never loses a part.
 /// </summary>
 internal static class SnapshotParts
 {
@@ -22,7 +22,7 @@ internal static class SnapshotParts
         Protocol = 1 << 0,
         Class = 1 << 1,
 
-        /// <summary>Has no field. Release 0.4.0 accepts any protocol version, but refuses this flag.</summary>
+        /// <summary>Has no field. It marks a recorded format above 6.</summary>
         NewerProtocol = 1 << 2,
     }
 

@@ -35,6 +35,9 @@ public sealed record KvServerOptions
     /// <summary>See <see cref="RaftNodeOptions.Versions"/>.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
+    /// <summary>See <see cref="RaftNodeOptions.NewestFormat"/>.</summary>
+    internal int NewestFormat { get; init; } = RecordedFormat.Newest;
+
     /// <summary>See <see cref="RaftNodeOptions.Permissions"/>.</summary>
     internal ClassPermissions? Permissions { get; init; }
 
@@ -49,6 +52,7 @@ public sealed record KvServerOptions
         Rpc = Rpc,
         NodesReturn = NodesReturn,
         Versions = Versions,
+        NewestFormat = NewestFormat,
         Permissions = Permissions,
         Memory = KeyValue.Memory,
     };

@@ -89,11 +89,10 @@ internal sealed class KvService(
 
     /// <summary>
     /// Whether a caller may use the limits of the etcd API. Without TLS, every client passes for a member, so a node
-    /// without that API also asks how the caller has introduced itself. Members before 0.3.0 do not say it, and a
-    /// cluster gets no incarnation while it has one.
+    /// without that API also asks how the caller has introduced itself.
     /// </summary>
     private bool MayBeEtcdApi(RpcReply caller) =>
-        caller.IsToMember && (settings.HasEtcdApi || caller.IsToEtcdApi || node.Incarnation == 0);
+        caller.IsToMember && (settings.HasEtcdApi || caller.IsToEtcdApi);
 
     /// <summary>Checks the permissions of a caller; <see langword="null"/> if it may make the request.</summary>
     private KvReply? RefusalOf(KvRequest request, RpcReply caller)

@@ -10,8 +10,8 @@ namespace RaftKv.Server;
 /// differ after the same entry.
 /// </summary>
 internal sealed partial class StateComparison(
-    Replica<KvResult> replica, MemberChannels channels, UpgradeGates upgrades, KvProposer proposer, TimeProvider time,
-    TimeSpan interval, ILogger log)
+    Replica<KvResult> replica, MemberChannels channels, KvProposer proposer, TimeProvider time, TimeSpan interval,
+    ILogger log)
 {
     /// <summary>How often a comparison is tried while a member that is up does not answer.</summary>
     private const int Attempts = 5;
@@ -79,7 +79,7 @@ internal sealed partial class StateComparison(
             odd = [odd.Count > 1 ? raft.Id : NodeId.None];
         foreach (var member in odd)
         {
-            if (!stopping.IsCancellationRequested && raft.Role == Role.Leader && upgrades.AllowEtcdRules)
+            if (!stopping.IsCancellationRequested && raft.Role == Role.Leader)
                 await proposer.RaiseAsync(KvAlarmKind.Corrupt, member);
         }
 

@@ -12,7 +12,7 @@ namespace RaftKv.Server;
 /// <param name="HeapBytes">The limit of its heap; 0: none.</param>
 internal readonly record struct NodeRoom(long QuotaBytes, long HeapBytes)
 {
-    /// <summary>Whether the node needs memory for two states, as releases before 0.4.0 do.</summary>
+    /// <summary>Whether the node needs memory for two states while it restores a snapshot.</summary>
     public bool HoldsTwoStates { get; init; }
 
     public bool HasLimit => QuotaBytes > 0 || HeapBytes > 0;

@@ -41,8 +41,11 @@ public sealed record RaftNodeOptions
     /// </summary>
     public bool NodesReturn { get; init; }
 
-    /// <summary>The protocol versions that the node supports. Tests run older releases in this way.</summary>
+    /// <summary>The protocol versions that the node supports. Tests run the last release in this way.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
+
+    /// <summary>The newest format that the node records. Tests write the logs of older formats in this way.</summary>
+    internal int NewestFormat { get; init; } = KeyValue.RecordedFormat.Newest;
 
     /// <summary>The rights of a class's clients; <see langword="null"/> allows everything.</summary>
     internal ClassPermissions? Permissions { get; init; }

@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 /// Leaves the cluster's own keys out of a client's scans and watches. Only a range that has no other keys shows them,
 /// and that needs the role root.
 /// </summary>
-/// <remarks>It changes the answer and not the command, so members of every release apply the same.</remarks>
+/// <remarks>It changes the answer and not the command, so all members apply the same.</remarks>
 internal sealed class InternalKeyFilter(KvStateMachine store)
 {
     /// <summary>Whether the answer to a request could show an internal key that it has not asked for.</summary>

@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// Judges the disks of a group's voters for its leader. A group goes on while a majority has space, so one full disk of
-/// three stops nothing. A voter that reports nothing, such as one of an older release, counts as having space.
+/// three stops nothing. A voter that reports nothing counts as having space.
 /// </summary>
 internal sealed class VoterDisks(
     IReadOnlyDictionary<GroupId, IReplica> groups, Func<NodeId, NodeId> nodeOf, DiskAccount account, DiskMonitor own,
@@ -326,7 +326,7 @@ internal sealed class VoterDisks(
 
     /// <summary>Finds the current voter with the most space, if the others can go on without this node.</summary>
     /// <remarks>
-    /// One that reports nothing comes last. It may run an older release, which ends on a full disk. One that answers
+    /// One that reports nothing comes last. One that answers
     /// late may be too far from the others to keep the leadership. Only this leader's links are known, so the voters
     /// take turns if a successor is not elected, or does not stay.
     /// </remarks>

@@ -6,7 +6,7 @@ using RaftKv.Platform;
 namespace RaftKv.Server;
 
 /// <summary>
-/// The users and roles as a value of the store. Earlier releases let any client overwrite it, so a log may contain
+/// The users and roles as a value of the store. In old logs, any client could overwrite it, so they may contain
 /// values that cannot be read.
 /// </summary>
 internal static class StoredUsers

@@ -27,11 +27,8 @@ internal sealed class ResultGuard(KvStateMachine machine, MemoryGuard memory)
     /// earlier results, and so frees their memory.
     /// </summary>
     public bool MustWait(KvCommand write, long cost) =>
-        cost > 0 && cost + PendingBytes > memory.FreeBytesForResults && !IsOldest(write);
-
-    /// <summary>Older Clerks repeat the acknowledgement of their first attempt, so ask the session, too.</summary>
-    private bool IsOldest(KvCommand write) => write.RequestId == write.FirstUnacknowledged
-        || write.RequestId.Value <= machine.State.Sessions.FirstUnacknowledgedOf(write.ClientId).Value;
+        cost > 0 && cost + PendingBytes > memory.FreeBytesForResults
+        && write.RequestId != write.FirstUnacknowledged;
 
     private long CostOf(KvRequest request, ref int lookups)
     {

@@ -39,7 +39,6 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     private TimeSpan EvidenceLifetime => (2 * TimeToListen(options)) + (4 * options.Replica.Raft.ElectionTimeout);
 
     /// <summary>Returns the time within which a leader dials a node that it misses.</summary>
-    /// <remarks>A leader of release 0.8.0 or older dials only with a heartbeat.</remarks>
     public static TimeSpan TimeToListen(KvServerOptions options) =>
         options.Replica.Raft.HeartbeatInterval + (2 * options.Rpc.MaxBackoff);
 

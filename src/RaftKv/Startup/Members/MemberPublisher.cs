@@ -127,7 +127,7 @@ internal sealed partial class MemberPublisher : IDisposable
         }
         catch (ClerkException failure)
         {
-            // The leader logs each refusal, and a cluster with an older release refuses until its upgrade is over.
+            // The leader logs each refusal.
             if (failure is KvRejectedException or ClerkRefusedException)
                 _timeoutsToWait = Math.Min(2 * _timeoutsToWait, MostTimeoutsBetweenAttempts);
             if (failure.Message != _problem && !IsStopped)

@@ -7,7 +7,7 @@ namespace RaftKv.Storage;
 /// </summary>
 internal static partial class OwnFiles
 {
-    /// <summary>Segments and snapshots. The snapshots of release 0.1.0 have no group.</summary>
+    /// <summary>Segments and snapshots. The snapshots beside a log in the format RFKVWAL1 have no group.</summary>
     private const string Data = @"wal-[0-9]{16}\.log|snapshot-([0-9]{10}-)?[0-9]{19}-[0-9]{19}(-changes)?";
 
     private const string Small = $"{LayoutFile.Name}|{IncarnationFile.Name}|{StopFile.Name}|{PromiseFile.Name}"

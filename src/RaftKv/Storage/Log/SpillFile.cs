@@ -29,7 +29,7 @@ internal sealed class SpillFile(IDiskFile file, string name) : IDisposable
     /// <summary>The last entry. A file gets its first record when it is created.</summary>
     public LogIndex LastIndex => _records[^1].LastIndex;
 
-    /// <summary>Names a file like an unfinished snapshot, so that every release deletes it at a start.</summary>
+    /// <summary>Names a file like an unfinished snapshot, so that a start deletes it.</summary>
     public static string NameFor(GroupId group, in LogEntry first) =>
         SnapshotHeader.FileName(group, new SnapshotId(first.Index, first.Term)) + Suffix;
 

@@ -18,7 +18,7 @@ namespace RaftKv.Storage;
 /// <param name="Base">
 /// The index of the snapshot whose changes the file contains; 0: none, the file contains the whole state.
 /// </param>
-/// <param name="ContentChecksum">The last bytes of the stream; 0 in files of older releases.</param>
+/// <param name="ContentChecksum">The last bytes of the stream; 0 in files that are older than the field.</param>
 internal sealed record SnapshotHeader(
     GroupId Group, SnapshotId Id, long StreamBytes, int ChunkBytes, LogIndex Base, uint ContentChecksum)
 {
@@ -37,10 +37,7 @@ internal sealed record SnapshotHeader(
 
     private static readonly FormatVersions _versions = new(1, 1);
 
-    /// <summary>
-    /// In a backup: a hash of its cluster's fingerprint and incarnation; 0 if they are unknown. Releases before 0.6.0
-    /// write 0, and ignore the field.
-    /// </summary>
+    /// <summary>In a backup: a hash of its cluster's fingerprint and incarnation; 0 if they are unknown.</summary>
     public uint Origin { get; init; }
 
     /// <summary>The number of chunks.</summary>

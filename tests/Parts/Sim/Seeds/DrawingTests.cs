@@ -13,8 +13,7 @@ public sealed class DrawingTests
     private static readonly string[] _details =
     [
         "AbsenceEvery", "BackupEvery", "ChangesAnyMember", "EchoesSnapshots", "LateSnapshotEvery",
-        "LosesLeaderWithDisk", "OnlyDisksHang", "ProbesNewLeaders", "SlowLeaderAfter", "StretchesEveryLease",
-        "TurnsTakeTime",
+        "LosesLeaderWithDisk", "OnlyDisksHang", "ProbesNewLeaders", "StretchesEveryLease", "TurnsTakeTime",
     ];
 
     private static readonly SeedConfiguration[] _sweep =

@@ -1,7 +1,6 @@
 using RaftKv.Etcd.Protocol;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
-using RaftKv.Wire;
 using Xunit;
 using static RaftKv.Scenarios.Etcd.Users.UsersLab;
 
@@ -10,14 +9,15 @@ namespace RaftKv.Scenarios.Etcd.Users;
 /// <summary>Clients that reuse request numbers, or name the sessions of others.</summary>
 public sealed class SessionOwnerTests
 {
-    private const int Older = ProtocolVersions.WithAllKeys;
+    /// <summary>A log without a recorded format.</summary>
+    private const int Older = 0;
 
     [Theory]
     [InlineData(Older, false)]
     [InlineData(Older, true)]
-    [InlineData(ProtocolVersions.WithParts, false)]
-    [InlineData(ProtocolVersions.WithParts, true)]
-    public void A_reused_number_does_not_show_the_users(int protocol, bool isInProgress) => Run(protocol, async lab =>
+    [InlineData(RecordedFormat.First, false)]
+    [InlineData(RecordedFormat.First, true)]
+    public void A_reused_number_does_not_show_the_users(int format, bool isInProgress) => Run(format, async lab =>
     {
         await lab.AddUserAsync("alice", Owns("\0", "\0"));
         using var alice = await lab.DialAsync("alice");

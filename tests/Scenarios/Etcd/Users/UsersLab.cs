@@ -4,23 +4,23 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rigs;
 using RaftKv.Rpc;
 using RaftKv.Server;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Etcd.Users;
 
-/// <summary>A simulated node with both protocols, whose clients have certificates. Authentication is on.</summary>
+/// <summary>A simulated node with both formats, whose clients have certificates. Authentication is on.</summary>
 internal sealed class UsersLab
 {
     public const string RootPassword = "secret";
 
     private readonly CertifiedNetwork _network;
     private readonly LabCluster _cluster;
-    private ProtocolVersions _versions = ProtocolVersions.Supported;
+    private int _format = RecordedFormat.Newest;
 
     private UsersLab(Rig rig, FakeLogger log, TimeSpan tokenTtl)
     {
@@ -49,15 +49,15 @@ internal sealed class UsersLab
     public EtcdServices Etcd => _cluster.EtcdOf(Server);
 
     public static void Run(Func<UsersLab, Task> test, TimeSpan? tokenTtl = null) =>
-        Run(ProtocolVersions.Supported.Newest, test, tokenTtl);
+        Run(RecordedFormat.Newest, test, tokenTtl);
 
-    /// <summary>Runs a test whose node has a protocol version until its restart.</summary>
-    public static void Run(int protocol, Func<UsersLab, Task> test, TimeSpan? tokenTtl = null)
+    /// <summary>Runs a test whose node records a format until its restart.</summary>
+    public static void Run(int format, Func<UsersLab, Task> test, TimeSpan? tokenTtl = null)
     {
         using var log = new FakeLogger();
         Rig.Run(async rig =>
         {
-            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl) { _versions = new(1, protocol) };
+            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl) { _format = format };
             await lab.StartAsync();
             await test(lab);
         });
@@ -75,7 +75,7 @@ internal sealed class UsersLab
         Server.Replica.Snapshots.TakeNow();
         await Task.Delay(Rig.Moment, Platform.Time);
         await _cluster.StopAsync(1);
-        _versions = ProtocolVersions.Supported;
+        _format = RecordedFormat.Newest;
         await _cluster.StartAsync();
         await Task.Delay(TimeSpan.FromSeconds(1), Platform.Time);
     }
@@ -135,7 +135,7 @@ internal sealed class UsersLab
         var replica = options.Replica;
         if (MaxUncommittedBytes is { } bytes)
             replica = replica with { Raft = replica.Raft with { MaxUncommittedBytes = bytes } };
-        return LabCluster.WithTimeout(options with { Versions = _versions, Replica = replica }, Rig.Ms(300));
+        return LabCluster.WithTimeout(options with { NewestFormat = _format, Replica = replica }, Rig.Ms(300));
     }
 
     private async Task StartAsync()

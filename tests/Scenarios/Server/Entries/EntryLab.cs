@@ -48,9 +48,6 @@ public enum Entry
 
     /// <summary><c>AsyncGroups.StartGroupAsync</c>.</summary>
     AsyncStateMachine,
-
-    /// <summary>The first release's <c>ReplicaServer</c>.</summary>
-    ReplicaServer,
 }
 
 /// <summary>Nodes on the loop of a test, which all start in one way and with the default options.</summary>
@@ -83,7 +80,7 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
 
     public IReplica this[int id] => _running[id].Replica;
 
-    private bool HasStateMachine => entry is Entry.StateMachine or Entry.AsyncStateMachine or Entry.ReplicaServer
+    private bool HasStateMachine => entry is Entry.StateMachine or Entry.AsyncStateMachine
         or Entry.MachineHost or Entry.AsyncMachineHost;
 
     public string AddressOf(int id) => $"{rig.Host.Name}:{firstPort + id - 1}";
@@ -207,17 +204,8 @@ internal sealed class EntryLab(Rig rig, Entry entry, int count = 3, int firstPor
             return (await node.StartGroupAsync(GroupId.First, options.Replica, NewAsyncMachine(platform)), node);
         }
 
-        if (entry == Entry.StateMachine)
-        {
-            var node = new RaftNode(options.Node, platform);
-            return (await node.StartGroupAsync(GroupId.First, options.Replica, new TextTable()), node);
-        }
-
-#pragma warning disable CS0618 // Programs of the first release still start their nodes in this way.
-        var server = await ReplicaServer.StartAsync(
-            options.ClusterId, options.Address, options.Replica, options.Storage, platform, new TextTable());
-#pragma warning restore CS0618
-        return (server.Replica, server);
+        var plain = new RaftNode(options.Node, platform);
+        return (await plain.StartGroupAsync(GroupId.First, options.Replica, new TextTable()), plain);
     }
 
     private async Task<KvServer> StartStoreAsync(KvServerOptions options, NodePlatform platform)

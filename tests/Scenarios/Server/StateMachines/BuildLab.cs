@@ -4,7 +4,6 @@ using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
-using RaftKv.Wire;
 
 namespace RaftKv.Scenarios.Server.StateMachines;
 
@@ -14,9 +13,6 @@ internal sealed class BuildLab(Rig rig, int count = 3)
     public static readonly TimeSpan Long = TimeSpan.FromSeconds(5);
 
     private readonly SortedDictionary<int, Running> _running = [];
-
-    /// <summary>The protocol version of the nodes that start.</summary>
-    public Func<int, int> Protocol { get; init; } = _ => ProtocolVersions.Supported.Newest;
 
     public Func<ReplicaOptions, ReplicaOptions> Configure { get; set; } = options => options;
 
@@ -48,7 +44,6 @@ internal sealed class BuildLab(Rig rig, int count = 3)
                 Id = new NodeId(id),
                 Address = $"host:{id}",
                 Storage = new() { SegmentBytes = 256 * 1024 },
-                Versions = ProtocolVersions.Supported with { Newest = Protocol(id) },
             },
             rig.Platform with { Disk = DiskOf(id) });
         var founders = Enumerable.Range(1, count)

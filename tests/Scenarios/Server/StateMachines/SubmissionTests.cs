@@ -92,22 +92,6 @@ public sealed class SubmissionTests
     });
 
     [Fact]
-    public void A_leader_of_0_11_gets_no_command() => Rig.Run(async rig =>
-    {
-        var lab = new BuildLab(rig)
-        {
-            Protocol = id => id == 1 ? ProtocolVersions.WithReports : ProtocolVersions.WithForwarding,
-        };
-        await lab.FoundAsync();
-
-        var refused = lab[2].SubmitAsync("a");
-
-        Assert.True(refused.IsCompleted);
-        Assert.Equal((ProposalStatus.NotLeader, new NodeId(1)), ((await refused).Status, (await refused).Leader));
-        Assert.Equal("b", (await lab[1].ProposeAsync("b")).Result);
-    });
-
-    [Fact]
     public void A_leader_appends_no_copy_and_nothing_of_a_stranger_or_for_another_term() => Rig.Run(async rig =>
     {
         var lab = new BuildLab(rig);

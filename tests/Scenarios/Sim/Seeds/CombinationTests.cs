@@ -36,6 +36,7 @@ public sealed class CombinationTests
 
         foreach (var has in features)
             RequireLines(drawn => has(drawn) && drawn.ClusterFaults.UpgradesFrom > 0, "is upgraded from");
+        RequireLines(drawn => drawn.ClusterFaults.UpgradesFrom > 0, "is rolled back from");
     }
 
     [Fact]

@@ -170,33 +170,6 @@ public sealed class FaultFalseAlarmTests
     }
 
     [Fact]
-    public void A_learner_of_a_release_that_is_too_old_need_not_catch_up()
-    {
-        const int Learner = 4;
-        var settings = _calm with { Raft = _calm.Raft with { OlderServers = 1 << Learner } };
-        var (run, cluster) = Clusters.Create(settings);
-        var workload = new ClerkWorkload(run, cluster, settings);
-        Clusters.Start(run, cluster);
-        workload.AddGuest("guest", 100, GroupId.First).Run(job => job.ExecuteAsync(KvRequest.Put("k", "v")));
-        run.World.RunFor(_timeout * 5);
-
-        // The leader would refuse the change if it could ask the new server for its release.
-        var added = cluster.AddServer()!.Value;
-        var learner = cluster.Machines[^1];
-        var leader = cluster.Leaders.Single();
-        cluster.SetLinks(learner.Host, isUp: false);
-        cluster.ChangeMembership(leader, [new(MemberChangeKind.AddLearner, added.Id, added.Address)]);
-        run.World.RunFor(_timeout * 10);
-        run.World.Heal();
-        run.World.RunFor(_timeout * 40);
-        new Settling(run.World, cluster, settings).RequireLeaders();
-
-        Assert.Null(run.World.Failure);
-        Assert.NotNull(leader.Server!.Replica.Raft.Configuration.Find(added.Id));
-        Assert.Equal(LogIndex.Zero, learner.Server!.Replica.Applied);
-    }
-
-    [Fact]
     public void A_leader_may_send_a_snapshot_while_deleted_data_is_compacted()
     {
         var settings = _calm with

@@ -59,7 +59,7 @@ public sealed class OperatorTests
         RequireAnswerAfter(act, "", drawn => drawn is { Operator.IsUntidy: true, Nodes: 3 });
 
     private static bool UpgradesForEtcd(SeedConfiguration drawn) =>
-        drawn is { Etcd: not null, Nodes: 3, Operator.FirstProtocol: ProtocolVersions.WithEtcdRules };
+        drawn is { Etcd: not null, Nodes: 3 } && drawn.Operator?.FirstProtocol == ProtocolVersions.Supported.Oldest;
 
     /// <summary>Searches for a seed in which the client c2 completes a call after an act has begun.</summary>
     private static void RequireAnswerAfter(string actPattern, string call, Func<SeedConfiguration, bool> isWanted)

@@ -116,29 +116,6 @@ public sealed class UnlikeMemberTests
     }
 
     [Fact]
-    public void An_older_learner_may_be_added_in_the_turn_that_records_the_newest_format()
-    {
-        const int Learner = 2;
-        var settings = _calm with { Nodes = 1, Raft = _calm.Raft with { OlderServers = 1 << Learner } };
-        var (run, cluster) = Clusters.Create(settings);
-        var leader = cluster.Machines[0];
-        leader.Host.Start();
-        Assert.True(run.World.RunUntil(() => leader.Server?.Replica.Applied > new LogIndex(1), _timeout * 10));
-        Assert.False(leader.Server!.Versions.AreRecorded);
-
-        leader.Host.Pause();
-        var added = cluster.AddServer()!.Value;
-        cluster.ChangeMembership(leader, [new(MemberChangeKind.AddLearner, added.Id, added.Address)]);
-        run.World.RunFor(_timeout * 2);
-        leader.Host.Resume();
-        run.World.RunFor(_timeout);
-
-        Assert.Null(run.World.Failure);
-        Assert.True(leader.Server.Versions.AreRecorded);
-        Assert.Equal(new LogIndex(3), leader.Server.Replica.Raft.ConfigurationIndex);
-    }
-
-    [Fact]
     public void The_leader_of_a_second_cluster_has_the_certificate_of_a_member_in_a_seed_with_users()
     {
         var directories = _directories with { Joiners = 1, HasSecondCluster = true };

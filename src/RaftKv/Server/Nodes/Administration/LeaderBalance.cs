@@ -64,7 +64,7 @@ internal sealed class LeaderBalance : IDisposable
         _last = next is null ? null : (next.Group, next.Successor);
         // A successor may hand a group back at once, so each group moves at most once in a round.
         var moved = new HashSet<GroupId>();
-        while (next is not null && moved.Add(next.Group) && await TryAsync(next) && next.IsCountKnown)
+        while (next is not null && moved.Add(next.Group) && await TryAsync(next))
             next = await ChooseAsync();
         if (_isDisposed)
             return;
@@ -90,9 +90,8 @@ internal sealed class LeaderBalance : IDisposable
         }
 
         // The groups have gone on meanwhile.
-        var best = Possible().Where(each => counts.ContainsKey(each) && MayLeadTooFew(each.Node))
+        return Possible().Where(each => counts.ContainsKey(each) && MayLeadTooFew(each.Node))
             .MinBy(each => Math.Max(counts[each].Led, SharedGroupsLedBy(each.Node)));
-        return best is null ? null : best with { IsCountKnown = counts[best].All > 0 };
     }
 
     private bool HasPriority(HandOver candidate, ServerStatus successor)
@@ -157,9 +156,5 @@ internal sealed class LeaderBalance : IDisposable
         return replica.Raft.Leader == handOver.Successor;
     }
 
-    private sealed record HandOver(GroupId Group, IReplica Replica, NodeId Successor, NodeId Node)
-    {
-        /// <summary>False for a node before 0.10.0. It may lead enough groups, so it gets one in each round.</summary>
-        public bool IsCountKnown { get; init; }
-    }
+    private sealed record HandOver(GroupId Group, IReplica Replica, NodeId Successor, NodeId Node);
 }

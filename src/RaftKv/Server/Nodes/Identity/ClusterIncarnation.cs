@@ -150,8 +150,9 @@ internal sealed partial class ClusterIncarnation
     }
 
     /// <summary>
-    /// Gives an incarnation to a lone node that an older release has founded. It gets no message that could lead to
-    /// <see cref="ProposeLate"/>. The backups of a restored cluster have an origin already, which must not change.
+    /// Gives an incarnation to a lone node whose directory is older than the file `life`. It gets no message that could
+    /// lead to <see cref="ProposeLate"/>. The backups of a restored cluster have an origin already, which must not
+    /// change.
     /// </summary>
     public void ProposeIfAlone()
     {
@@ -293,9 +294,8 @@ internal sealed partial class ClusterIncarnation
         || (message.Kind == MessageKind.AppendEntries && group != GroupId.First);
 
     /// <summary>
-    /// Gives an incarnation to a cluster that an older release has begun. Such a release forgets the entry at its next
-    /// snapshot, so the leader waits until every member has said in this term that it would keep an incarnation and has
-    /// none.
+    /// Gives an incarnation to a cluster whose directories are older than the file `life`. The leader waits until every
+    /// member has said in this term that it would keep an incarnation and has none.
     /// </summary>
     private void ProposeLate(in Message message)
     {

@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// The entries that propose an incarnation, in the log of a node's first group. Such an entry is a
-/// <see cref="EntryKind.NoOp"/> with the id as its data, so older releases replicate it and do nothing with it.
+/// <see cref="EntryKind.NoOp"/> with the id as its data.
 /// </summary>
 internal sealed class IncarnationProposals(Raft raft)
 {

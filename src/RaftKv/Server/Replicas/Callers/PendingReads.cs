@@ -3,7 +3,7 @@ using RaftKv.Consensus;
 namespace RaftKv.Server;
 
 /// <summary>The outcome of <see cref="Replica{TResult}.ReadAsync"/>; the leader, if known.</summary>
-public readonly partial record struct ReadOutcome(ReadStatus Status, NodeId Leader);
+public readonly record struct ReadOutcome(ReadStatus Status, NodeId Leader);
 
 /// <summary>
 /// Callers that wait to read. They wait first for the read index from the core, then until the state machine has

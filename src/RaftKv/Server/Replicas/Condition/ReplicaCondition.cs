@@ -211,7 +211,6 @@ internal sealed class ReplicaCondition
     private ConditionReport Diagnose(long now)
     {
         var cause = FindCause(now);
-        // A leader before 0.12.0 gives up no follower that answers.
         var storesNothing = _leader.IsGivenUp || _replica.Disk.IsLogFull || _raft.DiskDelay(now) >= Patience;
         var isStuck = cause != ConditionCause.NoMember && (IsCutOff(now) || storesNothing);
         return new ConditionReport(isStuck ? MemberCondition.Stuck : MemberCondition.Behind, cause);

@@ -27,8 +27,8 @@ internal static partial class ReplicaLog
     public static partial void SnapshotRestored(ILogger logger, string node, SnapshotId snapshot);
 
     [LoggerMessage(10, LogLevel.Information,
-        "all members have protocol version {Protocol}, and the store has recorded that. There is no way back: a "
-        + "release with an older version can neither read this data nor join the cluster")]
+        "the store has recorded format {Protocol}, which all members have; a release without that format can neither "
+        + "read this data nor join the cluster")]
     public static partial void Upgraded(ILogger logger, int protocol);
 
     [LoggerMessage(9, LogLevel.Warning,
