@@ -2,6 +2,7 @@ using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
 using RaftKv.Consensus;
+using RaftKv.Startup;
 
 namespace RaftKv.Etcd.Services;
 
@@ -14,6 +15,7 @@ namespace RaftKv.Etcd.Services;
 internal sealed class ClusterIdentity(string name, Raft raft)
 {
     private readonly ulong _idOfName = Hash(name, 0);
+    private (Configuration? Members, ulong Id) _known;
 
     /// <summary>The id of the cluster.</summary>
     /// <remarks>
@@ -24,8 +26,10 @@ internal sealed class ClusterIdentity(string name, Raft raft)
     {
         get
         {
-            var members = raft.Configuration;
-            return members.IsRestored || members.HasNotes ? members.Founding : _idOfName;
+            // Every response asks.
+            if (raft.Configuration is var members && !ReferenceEquals(members, _known.Members))
+                _known = (members, members.IsRestored || MemberProfile.AreIn(members) ? members.Founding : _idOfName);
+            return _known.Id;
         }
     }
 

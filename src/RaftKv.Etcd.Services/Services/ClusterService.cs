@@ -81,7 +81,7 @@ internal sealed class ClusterService(Store store, OtherMembers others, PeerUrls 
                 $"the peer URL must begin with {(own.UsesTls ? "https" : "http")}://, like those of the other members");
         return new MemberChange(MemberChangeKind.AddLearner, new NodeId(Configuration.HighestId.Value + 1), address)
         {
-            Note = Configuration.HasNotes
+            Note = MemberProfile.AreIn(Configuration)
                 ? new MemberProfile("", usesTls) { AwaitsVote = !request.IsLearner }.ToNote()
                 : null,
         };

@@ -206,8 +206,8 @@ internal sealed class Store
     public async ValueTask<T> ReadStateAsync<T>(Func<T> read, Call call, TurnShare? share = null)
     {
         share ??= Turns.LongReads;
-        if (!StateMachine.HasHistory)
-            await WaitUntilAsync(() => StateMachine.HasHistory, call.Cancellation);
+        if (StateMachine is not { HasHistory: true, AwaitsRevision: false })
+            await WaitUntilAsync(() => StateMachine is { HasHistory: true, AwaitsRevision: false }, call.Cancellation);
         await NextSliceAsync(share, call);
         try
         {

@@ -32,6 +32,15 @@ internal readonly record struct BoltMeta(int PageBytes, ulong Root, ulong Pages,
     private const int TransactionAt = 64;
     private const int ChecksumAt = 72;
 
+    /// <summary>
+    /// Follows the fields of each meta page that RaftKv writes. bbolt ignores these bytes, and zeroes them when it
+    /// writes or copies the page. So no snapshot of a real etcd has them, even if that began with one of RaftKv.
+    /// </summary>
+    private static ReadOnlySpan<byte> OwnMark => "RaftKv"u8;
+
+    /// <summary>Whether RaftKv has written a meta page.</summary>
+    public static bool HasOwnMark(ReadOnlySpan<byte> page) => page.Length > Bytes && page[Bytes..].StartsWith(OwnMark);
+
     /// <summary>Whether a page was meant to be a meta page.</summary>
     public static bool HasMagic(ReadOnlySpan<byte> page) =>
         page.Length >= VersionAt && BinaryPrimitives.ReadUInt32LittleEndian(page[MagicAt..]) == Magic;
@@ -70,6 +79,7 @@ internal readonly record struct BoltMeta(int PageBytes, ulong Root, ulong Pages,
         BinaryPrimitives.WriteUInt64LittleEndian(page.AsSpan(PagesAt), Pages);
         BinaryPrimitives.WriteUInt64LittleEndian(page.AsSpan(TransactionAt), Transaction);
         Seal(page);
+        OwnMark.CopyTo(page.AsSpan(Bytes));
         return page;
     }
 

@@ -54,7 +54,7 @@ internal sealed class ServerHostOptions : ServerSettings
     public ServerStart Start { get; set; }
 
     /// <summary>Whether <see cref="ServerStart.Auto"/> founds a cluster only when all members have answered.</summary>
-    public bool WaitForAllMembers { get; set; }
+    public bool WaitForAllMembers { get; set; } = true;
 
     /// <summary>See <see cref="PermissionSettings"/>; <see langword="null"/>: every client may do everything.</summary>
     public IConfigurationSection? Permissions { get; set; }
@@ -111,8 +111,6 @@ internal sealed class ServerHostOptions : ServerSettings
     {
         foreach (var problem in base.Conflicts())
             yield return problem;
-        if (WaitForAllMembers && Start == ServerStart.Init)
-            yield return new(nameof(WaitForAllMembers), "needs Start=Auto, because Start=Init asks no other member.");
         if (MaxLogMegabytes < 0)
             yield return new(nameof(MaxLogMegabytes), $"must not be negative, but is {MaxLogMegabytes}.");
         var least = (int)Math.Ceiling(LeastHistorySegments * (double)SegmentBytes / (1 << 20));

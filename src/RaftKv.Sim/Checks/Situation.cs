@@ -128,6 +128,9 @@ internal enum Situation
     /// <summary>A node has missed a second founding or restore, and stays out of that life.</summary>
     OtherLifeRefused,
 
+    /// <summary>A founder has lost its directory, and its founding or restore is repeated.</summary>
+    FounderSetUpAgain,
+
     /// <summary>The health check reports a directory that is empty or an old copy.</summary>
     LostDataReported,
 

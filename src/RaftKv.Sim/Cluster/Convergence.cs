@@ -87,7 +87,7 @@ internal static class Convergence
                 + $"{wanted.Id} at {wanted.LastIndex} in {wanted.Term}";
         if (raft.Leader != wanted.Id)
             return $"{raft.Id} does not know the leader {wanted.Id}";
-        if (!raft.Configuration.Equals(wanted.Configuration))
+        if (!raft.Configuration.EqualsWithNotes(wanted.Configuration))
             return $"{raft.Id} has configuration {raft.Configuration}, not {wanted.Configuration}";
         if (server.StateMachine.StateHash != leader.StateMachine.StateHash)
             return $"{raft.Id} and the leader {wanted.Id} differ in "

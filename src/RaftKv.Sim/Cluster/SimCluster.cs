@@ -157,6 +157,8 @@ internal sealed class SimCluster
             IsMonitored = _configuration.Inspects,
             RestartPause = _configuration.ElectionTimeout * (_configuration.Operator is null ? 3 : 1),
         };
+        if (_configuration.HasRightDate())
+            machine.Host.Time.Epoch = new DateTimeOffset(2027, 1, 1, 0, 0, 0, TimeSpan.Zero);
         machine.Host.DiskFaults.MeanLatency = _configuration.Faults.FlushLatency;
         machine.Host.DiskFaults.FollowsWindows = _configuration.HeldFileEvery > TimeSpan.Zero;
         (_turnLengths ??= new(_world)).Add(machine);

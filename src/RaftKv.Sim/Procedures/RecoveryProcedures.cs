@@ -14,7 +14,7 @@ namespace RaftKv.Sim.Procedures;
 /// <summary><c>recover</c>, from some of the nodes, after the others are lost.</summary>
 internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
 {
-    private const long Bump = StoreBackup.DefaultRevisionBump;
+    private const long Bump = StoreBackup.UsualRevisionBump;
 
     public bool Recover()
     {
@@ -27,9 +27,9 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         var count = keepsAll ? nodes.Count : 1 + site.Choose.Choose("survivors", Math.Min(3, nodes.Count));
         var survivors = site.Pick(nodes, count);
         var node = survivors[0];
-        var bump = keepsAll || site.Choose.Choose("no bump", 4) == 0 ? 0 : Bump;
+        long? bump = keepsAll || site.Choose.Choose("no bump", 4) == 0 ? 0 : null;
         site.Say($"loses all nodes but {string.Join(", ", survivors.Select(one => one.Address))}, and recovers the "
-            + $"cluster on {node.Address} with bump {bump}");
+            + $"cluster on {node.Address} with bump {(object?)bump ?? "by the clock"}");
         if (survivors.Length > 1 && site.Often("different logs"))
         {
             site.Pick(survivors).Stop();
@@ -53,7 +53,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
 
         RequireNoForeignCopy(old, node);
         FollowAuthentication(old, node, copies, found);
-        if (old.Shards > 0 && bump > 0 && site.Often("to backup"))
+        if (old.Shards > 0 && bump != 0 && site.Often("to backup"))
         {
             var backup = SaveBackup(old, node, copies, found);
             var restore = new RestoreProcedures(site, backups);
@@ -78,7 +78,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         }
 
         Begin(old, node, found, bump);
-        Succession.CheckMap(site, bump > 0 ? mapVersion : 0);
+        Succession.CheckMap(site, bump != 0 ? mapVersion : 0);
         NoteSituations(found.Copies[0].Log.Configuration);
         return true;
     }
@@ -146,12 +146,10 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         return recovery;
     }
 
-    private static async Task CompleteAsync(Machine node, string[] copies, long bump, NodePlatform platform)
+    private static async Task CompleteAsync(Machine node, string[] copies, long? bump, NodePlatform platform)
     {
         using var recovery = await OpenAsync(node, copies, platform);
-        await (bump == Bump
-            ? recovery.CompleteAsync(platform.Entropy)
-            : recovery.CompleteAsync(platform.Entropy, bump));
+        await recovery.CompleteAsync(platform.Entropy, bump);
     }
 
     /// <summary>Recovers the store as a program does for a state machine of its own.</summary>
@@ -219,13 +217,14 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         Inspect(node, []).Copies is [var copy, ..]
         && copy.Log.Configuration.Founding != before.Copies[0].Log.Configuration.Founding;
 
-    private void Begin(KnownCluster old, Machine node, Findings found, long bump)
+    private void Begin(KnownCluster old, Machine node, Findings found, long? bump)
     {
-        var cluster = site.ReplaceCluster(old.Shards, keepsRevisions: bump > 0);
+        var cluster = site.ReplaceCluster(old.Shards, keepsRevisions: bump != 0);
         foreach (var (shard, _, log) in found.Copies)
         {
             var step = old.Groups[shard].StepAt(log.LastIndex, log.LastTerm);
-            cluster.Groups[shard].FirstState = new FirstState(step, site.Sizes, bump, log.Configuration.HighestId);
+            cluster.Groups[shard].FirstState =
+                new FirstState(step, site.Sizes, BumpOf(shard), log.Configuration.HighestId);
             Promise.Restore.Require(
                 shard > 0 || found.HighestId >= log.Configuration.HighestId,
                 $"`recover` offers the ids after {found.HighestId}, but {log.Configuration.HighestId} was used");
@@ -235,9 +234,11 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
             found.Copies.All(copy => copy.Node <= found.HighestId),
             $"`recover` offers the ids after {found.HighestId}, but a survivor has one of them");
         foreach (var shard in found.Missing)
-            cluster.Groups[shard].FirstState = new FirstState(null, site.Sizes, bump, default) { IsLost = true };
+            cluster.Groups[shard].FirstState = new FirstState(null, site.Sizes, BumpOf(shard), default) { IsLost = true };
         cluster.Nodes.Add(node);
         site.Serve(node);
+
+        long? BumpOf(int group) => group == 0 && old.Shards > 0 ? bump ?? Bump : bump;
     }
 
     private sealed record Findings(IReadOnlyList<SurvivingCopy> Copies, IReadOnlyList<int> Missing, NodeId HighestId);

@@ -15,7 +15,7 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
 {
     public const string Source = "backups";
     public const string Name = "backup";
-    private const long Bump = StoreBackup.DefaultRevisionBump;
+    private const long Bump = StoreBackup.UsualRevisionBump;
 
     private bool _hasKeptRevision;
     private long _largestBump;
@@ -37,9 +37,9 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
             return false;
         var backup = site.Pick(backups.Saved);
         var nodes = DrawMachines(backup);
-        var bump = DrawBump();
+        var bump = DrawBump(backup);
         site.Say($"stops the cluster, and restores backup {backups.Saved.IndexOf(backup) + 1} on "
-            + $"{string.Join(", ", nodes.Select(node => node.Address))} with bump {bump}");
+            + $"{string.Join(", ", nodes.Select(node => node.Address))} with bump {(object?)bump ?? "by the clock"}");
         var mapVersion = Succession.StopAll(site, backups);
         etcd?.BeginHistory(backup.History!, ReplayedLog.UpTo(backup.Parts[0].Step, site.Sizes), bump);
         RestoreOn(nodes, backup, bump, mapVersion, lost: []);
@@ -57,12 +57,12 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
     /// <summary>Replaces the cluster, which has stopped.</summary>
     /// <param name="nodes">The machines of the new cluster.</param>
     /// <param name="backup">The backup.</param>
-    /// <param name="bump">How far the revision moves ahead.</param>
+    /// <param name="bump">How far the revision moves ahead; null: the first leader moves it.</param>
     /// <param name="mapVersion">The newest version of the map that an old node has known.</param>
     /// <param name="lost">The shards that a recovery has left empty.</param>
-    public void RestoreOn(Machine[] nodes, Backup backup, long bump, long mapVersion, IReadOnlyList<int> lost)
+    public void RestoreOn(Machine[] nodes, Backup backup, long? bump, long mapVersion, IReadOnlyList<int> lost)
     {
-        var isSameStore = bump > 0 && backup.Shards == site.Cluster.Shards;
+        var isSameStore = bump != 0 && backup.Shards == site.Cluster.Shards;
         var cluster = site.ReplaceCluster(backup.Shards, keepsRevisions: isSameStore);
         foreach (var (part, step) in backup.Parts)
         {
@@ -101,18 +101,16 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
 
     /// <summary>Runs the command for the file that a node has got.</summary>
     public static async Task RunAsync(
-        Machine node, NodePlatform platform, Configuration founders, long bump, int? copies)
+        Machine node, NodePlatform platform, Configuration founders, long? bump, int? copies)
     {
         var source = node.Open(Source);
         var placement =
             copies is null ? null : new RestorePlacement(await StoreBackup.VerifyAsync(source, Name), founders, copies);
-        await (bump == Bump
-            ? StoreBackup.RestoreAsync(source, Name, node.Options, founders, platform.Disk, placement: placement)
-            : StoreBackup.RestoreAsync(source, Name, node.Options, founders, platform.Disk, bump, null, placement));
+        await StoreBackup.RestoreAsync(source, Name, node.Options, founders, platform.Disk, bump, null, placement);
     }
 
-    /// <summary>As the manual demands, each restore moves the revision further than all before it.</summary>
-    private long DrawBump()
+    /// <summary>Without a right date, the operator moves the revision further than each restore before.</summary>
+    private long? DrawBump(Backup backup)
     {
         if (!_hasKeptRevision && site.Choose.Choose("no bump", 4) == 0)
         {
@@ -120,8 +118,11 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
             return 0;
         }
 
+        if (site.Configuration.HasRightDate() && backup.Shards == 0)
+            return null;
         var revision = site.Cluster.Groups.Max(group => group.Revision);
-        return _largestBump = Math.Max(_largestBump, revision - (revision % Bump)) + Bump;
+        _largestBump = Math.Max(_largestBump, revision - (revision % Bump)) + Bump;
+        return _largestBump == Bump ? null : _largestBump;
     }
 
     private void RequireRefusals(Machine node, Backup backup, Func<Machine, NodePlatform, Task> restore)

@@ -61,21 +61,18 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         // The Clerks create their users only once, so the operator heeds the warning.
         if (site.Clerks?.Store.Users is not null && !hasAuthentication)
             return GoOn(node, intact);
-        var starts = new List<LogIndex>();
-        site.Insist("recover", () => site.Attempt(node, 40, platform => CompleteAsync(node, platform, starts)));
-        // An attempt that starts from the snapshot of an interrupted one moves the revision once more.
-        var bump = StoreBackup.DefaultRevisionBump * starts.Distinct().Count(start => start <= starts[^1]);
+        site.Insist("recover", () => site.Attempt(node, 40, platform => CompleteAsync(node, platform)));
         Promise.Repair.Require(
             node.Files.Names.Except(node.Files.DataNames).Any(name => node.Files.Read(name).SequenceEqual(damaged)),
             $"`recover` leaves no copy of {lost.File} on {node.Address}");
         if (judged is not null)
-            etcd!.BeginHistory(judged, ReplayedLog.UpTo(step, site.Sizes), bump);
-        Begin(step, node, found, bump);
+            etcd!.BeginHistory(judged, ReplayedLog.UpTo(step, site.Sizes), bump: null);
+        Begin(step, node, found);
         return true;
     }
 
     /// <summary>An interrupted attempt may have made the new cluster. Then the data is no longer damaged.</summary>
-    private static async Task CompleteAsync(Machine node, NodePlatform platform, List<LogIndex> starts)
+    private static async Task CompleteAsync(Machine node, NodePlatform platform)
     {
         try
         {
@@ -85,7 +82,6 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         {
             var salvage = await StoreSalvage.OpenAsync(node.Options, platform.Disk)
                 ?? throw Promise.WholeOrNothing.Broken($"`recover` cannot run again on {node.Address}");
-            starts.Add(salvage.Kept.LastIndex);
             await salvage.CompleteAsync(platform.Entropy);
         }
     }
@@ -139,10 +135,10 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         return true;
     }
 
-    private void Begin(LogStep? step, Machine node, StoreSalvage found, long bump)
+    private void Begin(LogStep? step, Machine node, StoreSalvage found)
     {
         var cluster = site.ReplaceCluster(shards: 0, keepsRevisions: true);
-        cluster.Groups[0].FirstState = new FirstState(step, site.Sizes, bump, found.HighestId);
+        cluster.Groups[0].FirstState = new FirstState(step, site.Sizes, bump: null, found.HighestId);
         cluster.Nodes.Add(node);
         site.Serve(node);
         site.Situations.Reach(Situation.LoneMemberSalvaged);

@@ -40,12 +40,21 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
         Write(others, "first", count: 1);
         if (!crashesEarly)
             AwaitCatchUp(absent, others);
+        if (!crashesEarly && site.Often("repeats the set-up"))
+            RepeatSetUp(site.Often("two") ? others : others[..1], absent, backup);
         site.InAnyOrder(nodes, node => node.Stop());
 
         Create(others, backup);
         // After a second founding, the manual lets a node of the first life win. After a second restore, it must not.
         var startsEarly = backup is not null && site.Reorders();
-        site.InAnyOrder(startsEarly ? nodes : others, node => node.Serve());
+        site.InAnyOrder(others, node => node.Serve());
+        if (startsEarly)
+        {
+            site.World.Await(
+                "the founders' questions", () => !others.Any(node => node.Server!.Node.Incarnations.IsAsking));
+            absent.Serve();
+        }
+
         Write(others, "second", count: 4);
         if (!startsEarly)
             absent.Serve();
@@ -53,6 +62,22 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
         RequireOneHistory(absent, others, mayJoin: crashesEarly);
         Array.ForEach(nodes, node => node.Stop());
         return true;
+    }
+
+    /// <summary>Founders lose their disks, and the script that has set them up runs again. They must stay out.</summary>
+    private void RepeatSetUp(Machine[] wiped, Machine witness, Backup? backup)
+    {
+        site.Insist("the record of the first starts", () =>
+            witness.Server!.Replica.Raft.Configuration.Members.All(member => FirstStarts.HasRun(member)));
+        site.Say($"repeats the set-up of {string.Join(" and ", wiped.Select(node => node.Address))}");
+        Create(wiped, backup);
+        var refused = new List<Machine>();
+        site.InAnyOrder(wiped, node => node.Start(0, joins: false, [], _ => refused.Add(node)));
+        site.World.Await("the exit of the founders", () => wiped.All(refused.Contains) || wiped.Any(TakesPart));
+        Promise.LostData.Require(!wiped.Any(TakesPart), "a founder takes part again without its data");
+        site.Situations.Reach(Situation.FounderSetUpAgain);
+
+        static bool TakesPart(Machine node) => node.Server?.Node.HasEnteredCluster == true;
     }
 
     /// <summary>The members of the site's cluster agree on a life.</summary>
@@ -88,7 +113,7 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
             // Any two nodes must be a majority of each shard.
             int? copies = backup.Shards > 0 ? founders.Members.Count : null;
             node.Run(platform =>
-                RestoreProcedures.RunAsync(node, platform, founders, StoreBackup.DefaultRevisionBump, copies));
+                RestoreProcedures.RunAsync(node, platform, founders, bump: null, copies));
         }
     }
 

@@ -395,7 +395,7 @@ internal sealed class Site
             if (Cluster.Nodes.Find(node => node.Id == ReplicaId.NodeOf(member.Id).Value) is { } machine
                 && !KnownCluster.ServersOf(machine).Any(server => server.Group.Value == group
                     && server.Replica is { Raft: var raft } && (raft.Id, raft.Leader) == (member.Id, leader.Id)
-                    && raft.Term == leader.Term && raft.Configuration.Equals(leader.Configuration)
+                    && raft.Term == leader.Term && raft.Configuration.EqualsWithNotes(leader.Configuration)
                     && server.Replica.Applied >= applied
                     // Until it has an entry of a leader, a restored node votes for no other node.
                     && raft.Log.Contains(raft.DurableIndex, leader.Term)))

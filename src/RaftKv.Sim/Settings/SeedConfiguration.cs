@@ -145,4 +145,11 @@ internal sealed record SeedConfiguration : ScenarioSettings
     public bool HasFixedMembers() => Operator is null && Operations is not { ChangesMembers: true }
         && Availability is not { ReplacesMembers: true } && Directories is null
         && ClusterFaults is { MembershipEvery.Ticks: 0, DiskLossAfter.Ticks: 0, HasLearner: false };
+
+    /// <summary>
+    /// Whether the machines know the date, so that a restore moves the revision to their clock. Otherwise they are
+    /// before that clock's start. The oracle of etcd must know the new revision beforehand.
+    /// </summary>
+    public bool HasRightDate() =>
+        this is { Operator: not null, Etcd: null, HostsClass: not true, Faults.ClockFaults: false };
 }

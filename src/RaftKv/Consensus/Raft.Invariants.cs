@@ -75,7 +75,7 @@ public sealed partial class Raft
 
     private void CheckConfiguration(SnapshotId snapshot, Configuration configuration)
     {
-        if (!_configurations.At(snapshot.Index).Equals(configuration))
+        if (!_configurations.At(snapshot.Index).EqualsWithNotes(configuration))
         {
             Violated(
                 "configuration is a function of snapshot and log",

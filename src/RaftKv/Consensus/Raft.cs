@@ -333,7 +333,7 @@ public sealed partial class Raft
         }
     }
 
-    private Progress? Follower(NodeId id)
+    internal Progress? Follower(NodeId id)
     {
         foreach (var follower in _followers)
         {

@@ -1,7 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Platform;
-using RaftKv.Server;
 
 namespace RaftKv.Maintenance;
 
@@ -175,10 +174,7 @@ internal sealed class ClusterStatus(int shard = 0)
         return $"After entry {latest!.Key}, {odd} has other data than {string.Join(" and ", alike[0])}.{advice}";
     }
 
-    /// <summary>The majority is wrong if one of its members has lost its directory, and has voted again.</summary>
-    private string AdviceOnMinority(string odd) =>
-        Known.Any(server => server.Warnings.Contains(GroupFounding.RepeatedWarning))
-            ? $"Do not delete the data of {odd}: if a member has started with an empty directory, it has acknowledged "
-                + "writes that the others have lost. Stop the clients, and compare the data before you replace a node."
-            : $"Keep a copy of the directory of {odd}, which may have writes that the others lack. Then replace {odd}.";
+    /// <summary>The majority is wrong if one of its members has come back with an old copy of its directory.</summary>
+    private static string AdviceOnMinority(string odd) =>
+        $"Keep a copy of the directory of {odd}, which may have writes that the others lack. Then replace {odd}.";
 }

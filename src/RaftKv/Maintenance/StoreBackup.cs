@@ -14,13 +14,13 @@ namespace RaftKv.Maintenance;
 internal static class StoreBackup
 {
     /// <summary>
-    /// How far a restore or a recovery moves the revision ahead by default. A store needs more than 100 days for so
-    /// many revisions at 100,000 writes per second.
+    /// How far the revision moves where the clock does not decide, as in a controller. A store needs more than 100 days
+    /// for so many revisions at 100,000 writes per second.
     /// </summary>
-    public const long DefaultRevisionBump = 1_000_000_000_000;
+    public const long UsualRevisionBump = ClockRevision.Step;
 
     /// <summary>The largest revision bump.</summary>
-    public const long MaxRevisionBump = 1_000 * DefaultRevisionBump;
+    public const long MaxRevisionBump = 1_000 * UsualRevisionBump;
 
     /// <summary>Backs up a running store. The file gets its name when it is complete and durable.</summary>
     /// <param name="clerk">A Clerk of the store. If it has another group than the first, only that is saved.</param>
@@ -182,8 +182,9 @@ internal static class StoreBackup
     /// <param name="founders">The first members.</param>
     /// <param name="disk">The member's empty disk.</param>
     /// <param name="revisionBump">
-    /// How far the revision moves ahead. The history before it counts as compacted. 0 keeps both; then revisions and
-    /// fencing tokens that clients have seen since the backup occur again.
+    /// How far the revision moves ahead; <see langword="null"/>: to the <see cref="ClockRevision"/>. The history before
+    /// it counts as compacted. 0 keeps both; then revisions and fencing tokens that clients have seen since the backup
+    /// occur again.
     /// </param>
     /// <param name="edit">Changes the content of each part. Members with and without it refuse each other.</param>
     /// <param name="placement">The nodes of each shard; <see langword="null"/>: it keeps its number of copies.</param>
@@ -191,7 +192,7 @@ internal static class StoreBackup
     /// <exception cref="IOException">A disk fails, the disk has data, or the backup is damaged.</exception>
     public static async Task RestoreAsync(
         IDisk source, string name, KvServerOptions options, Configuration founders, IDisk disk,
-        long revisionBump = DefaultRevisionBump, Action<KvStateMachine>? edit = null,
+        long? revisionBump = null, Action<KvStateMachine>? edit = null,
         RestorePlacement? placement = null)
     {
         StoreRestart.RequireBump(revisionBump);
@@ -229,7 +230,7 @@ internal static class StoreBackup
                     .WriteAsync(disk);
 
             async Task BeginAsync(
-                int group, SnapshotId old, NodeId highest, long bump, Func<KvStateMachine, Task> load) =>
+                int group, SnapshotId old, NodeId highest, long? bump, Func<KvStateMachine, Task> load) =>
                 await StoreRestart.BeginAsync(
                     (await storage.OpenGroupAsync(new GroupId(group), FirstStart.Joins)).Persister,
                     new SnapshotId(old.Index.Next, old.Term.Next),

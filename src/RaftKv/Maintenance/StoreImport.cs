@@ -17,15 +17,15 @@ internal static class StoreImport
     /// <param name="options">The member's options.</param>
     /// <param name="founders">The first members.</param>
     /// <param name="disk">The member's empty disk.</param>
-    /// <param name="revisionBump">How far the revision moves ahead.</param>
+    /// <param name="revisionBump">How far the revision moves ahead; <see langword="null"/>: to the clock.</param>
     public static async Task FoundAsync(
         KvStateMachine store, byte[] source, KvServerOptions options, Configuration founders, IDisk disk,
-        long revisionBump)
+        long? revisionBump)
     {
         StoreRestart.RequireBump(revisionBump);
         store.BumpRevision(revisionBump);
         var bump = new byte[sizeof(long)];
-        BinaryPrimitives.WriteInt64LittleEndian(bump, revisionBump);
+        BinaryPrimitives.WriteInt64LittleEndian(bump, revisionBump ?? -1);
         var founding = Configuration.RestoredFounding(
             XxHash3.HashToUInt64([.. ConfigurationCodec.Encode(founders), .. source, .. bump]));
         var owner = new StorageIdentity(options.ClusterId, options.Replica.Raft.Id);

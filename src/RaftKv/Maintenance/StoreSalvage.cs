@@ -106,10 +106,11 @@ internal sealed class StoreSalvage
     /// <param name="revisionBump">How far the revision moves ahead. It must pass the lost revisions.</param>
     /// <returns>The new cluster's fingerprint.</returns>
     /// <exception cref="IOException">The disk fails.</exception>
-    public async Task<ulong> CompleteAsync(IEntropy entropy, long revisionBump = StoreBackup.DefaultRevisionBump)
+    public async Task<ulong> CompleteAsync(IEntropy entropy, long? revisionBump = null)
     {
         StoreRestart.RequireBump(revisionBump);
-        ArgumentOutOfRangeException.ThrowIfLessThan(revisionBump, StoreBackup.DefaultRevisionBump);
+        if (revisionBump is { } given)
+            ArgumentOutOfRangeException.ThrowIfLessThan(given, StoreBackup.UsualRevisionBump, nameof(revisionBump));
         var names = await _disk.ListAsync();
         await TemporaryFiles.DeleteAsync(_disk, names);
         string[] segments = [.. names.Where(name => SegmentHeader.TryParseName(name, out _))];
@@ -182,7 +183,7 @@ internal sealed class StoreSalvage
         await _disk.RenameAsync(temporary, CopyPrefix + name);
     }
 
-    private async Task WriteSnapshotAsync(ulong founding, long revisionBump)
+    private async Task WriteSnapshotAsync(ulong founding, long? revisionBump)
     {
         var self = new Member(_options.Replica.Raft.Id, _options.Address, MemberRole.Voter);
         var store = new KvStateMachine(_options.KeyValue);

@@ -44,7 +44,7 @@ internal sealed class MachineNode<TResult> : IMemberNode
     {
         var log = platform.Logging.CreateLogger("RaftKv.Node");
         var storage = NodeDirectory.LoggingCuts(options.Server.Storage, platform.Logging);
-        options = options with { Server = options.Server with { Storage = storage } };
+        options = options with { Server = options.Server with { Storage = storage, Advice = options.Advice } };
         if (options.Plan is not null)
             (options, _) = await MemberStart.PrepareAsync(options, platform, log);
         try

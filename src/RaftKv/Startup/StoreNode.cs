@@ -41,7 +41,7 @@ internal sealed partial class StoreNode(
 
         // The next step may be the first to open the log.
         var storage = NodeDirectory.LoggingCuts(options.Server.Storage, platform.Logging);
-        options = options with { Server = options.Server with { Storage = storage } };
+        options = options with { Server = options.Server with { Storage = storage, Advice = options.Advice } };
         (options, var shards) = options.Plan is null
             ? (options, await StoreLayout.OpenAsync(options.Server, options.Shards, platform.Disk))
             : await MemberStart.PrepareAsync(options, platform, log);

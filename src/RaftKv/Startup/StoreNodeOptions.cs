@@ -41,6 +41,11 @@ internal sealed record StoreNodeOptions(KvServerOptions Server, string Directory
     /// <summary>Called when the server of a group has started, before it does anything.</summary>
     public Action<KvServer>? Started { get; init; }
 
+    /// <summary>The settings and commands that a message about lost or damaged data names.</summary>
+    public MemberAdvice Advice => IsHosted || Server.KeyValue.Class is not null
+        ? MemberAdvice.ForClass
+        : Plan?.Advice ?? MemberAdvice.ForServe;
+
     /// <summary>Writes the first configuration of all groups of a node without shards.</summary>
     public Task FoundAsync(NodeId self, Configuration founders, IDisk disk) => ClusterFounding.WriteAsync(
         Server.ClusterId, self, founders, Server.Storage, disk, shards: 0, groups: Math.Max(1, MachineGroups));

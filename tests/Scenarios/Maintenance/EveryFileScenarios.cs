@@ -172,7 +172,7 @@ public sealed class EveryFileScenarios
         lab.Ask([node], async clerk =>
         {
             Assert.Equal(Keys, (await clerk.ScanAsync("key")).Items.Count);
-            Assert.True(await clerk.PutAsync("later", "") > StoreBackup.DefaultRevisionBump);
+            Assert.True(await clerk.PutAsync("later", "") > StoreBackup.UsualRevisionBump);
         });
     }
 

@@ -106,7 +106,7 @@ public sealed class IdentityScenarios
         newcomer.Serve(joins: true);
         lab.PutAll(nodes, "old");
         Stop(nodes);
-        lab.Recover(nodes[0], StoreBackup.DefaultRevisionBump);
+        lab.Recover(nodes[0], StoreBackup.UsualRevisionBump);
         Add(lab, [nodes[0]], newcomer);
         lab.Await("the data", () => newcomer.Server!.StateMachine.KeyCount == Keys);
 

@@ -169,7 +169,7 @@ public sealed class LostLogScenarios
         lab.PutAll(nodes, "second");
 
         nodes[0].Serve();
-        lab.Recover(nodes[0], StoreBackup.DefaultRevisionBump);
+        lab.Recover(nodes[0], StoreBackup.UsualRevisionBump);
 
         Assert.Contains(StopFile.Name, nodes[0].Files.Names);
         lab.CheckAll(nodes, "second");

@@ -209,7 +209,7 @@ internal sealed class OperatorLab : Lab
         Ask(machines, clerk => StoreBackup.SaveAsync(clerk, Backups, "backup"));
 
     /// <summary>Restores the backup into a new directory of each machine, and starts the new cluster.</summary>
-    public void Restore(Machine[] machines, long bump = StoreBackup.DefaultRevisionBump)
+    public void Restore(Machine[] machines, long bump = StoreBackup.UsualRevisionBump)
     {
         foreach (var machine in machines)
         {

@@ -11,7 +11,7 @@ namespace RaftKv.Scenarios.Maintenance;
 /// <summary>Stores that come back from a backup or from the nodes that have survived.</summary>
 public sealed class RestoreScenarios
 {
-    private const long Bump = StoreBackup.DefaultRevisionBump;
+    private const long Bump = StoreBackup.UsualRevisionBump;
     private const int Shards = 4;
 
     [Theory]

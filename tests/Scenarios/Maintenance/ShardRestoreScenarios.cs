@@ -10,7 +10,7 @@ namespace RaftKv.Scenarios.Maintenance;
 /// <summary>Stores with shards that come back on more nodes than a shard has copies.</summary>
 public sealed class ShardRestoreScenarios
 {
-    private const long Bump = StoreBackup.DefaultRevisionBump;
+    private const long Bump = StoreBackup.UsualRevisionBump;
     private const int Shards = 4;
 
     [Fact]

@@ -28,6 +28,14 @@ internal sealed class EtcdSnapshotFile(
         return await BoltReader.RecognizesAsync(file);
     }
 
+    /// <summary>Whether RaftKv has saved a file in etcd's format, and no real etcd.</summary>
+    public static async Task<bool> IsOwnAsync(string path)
+    {
+        using var file = await OpenAsync(path);
+        var page = new byte[BoltMeta.SmallestPageBytes];
+        return BoltMeta.HasOwnMark(page.AsSpan(0, await file.ReadAsync(0, page)));
+    }
+
     /// <summary>Reads the whole file, and describes it.</summary>
     /// <returns>The description for <c>--json</c>.</returns>
     public async Task<JsonObject> VerifyAsync()
@@ -47,7 +55,7 @@ internal sealed class EtcdSnapshotFile(
     }
 
     /// <summary>Makes a node's data directory. It reads the whole file before it writes.</summary>
-    public Task RestoreAsync(NodeOptions options, Configuration founders, long revisionBump, bool disablesAuth) =>
+    public Task RestoreAsync(NodeOptions options, Configuration founders, long? revisionBump, bool disablesAuth) =>
         DataDirectory.CreateAsync(options.DataDirectory, DataDirectory.RestoreOverData, (machine, disk) =>
         {
             var server = options.ToServerOptions(createScratchFile: machine.CreateScratchFile);

@@ -77,6 +77,8 @@ internal static class RecoverCommand
             }
 
             await output.WriteLineAsync($"{Environment.NewLine}{advice}");
+            if (agrees && parsed.GetValue(bump) is null)
+                await output.WriteLineAsync(SnapshotCommand.NoWayBack);
             return ExitCode.Good;
 
             async Task ReviewCopiesAsync(StoreRecovery found)
@@ -107,7 +109,7 @@ internal static class RecoverCommand
                 var users = await found.ReadKeptAsync(RestoredUsers.Of);
                 foreach (var line in Describe(options, found, damage).Append(SalvageWarning.Of(users.Enabled)))
                     await output.WriteLineAsync(line);
-                if (parsed.GetValue(bump) < StoreBackup.DefaultRevisionBump)
+                if (parsed.GetValue(bump) < StoreBackup.UsualRevisionBump)
                     throw new UsageException(
                         "Clients may have seen the revisions of lost entries, so nothing has changed. Leave out "
                         + "--bump-revision.");

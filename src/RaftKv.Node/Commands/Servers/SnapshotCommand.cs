@@ -9,6 +9,7 @@ using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Server;
 using RaftKv.Terminals;
+using RaftKv.Wire;
 
 namespace RaftKv.Node.Commands;
 
@@ -29,14 +30,18 @@ internal static class SnapshotCommand
     };
 
     /// <summary>Creates the option with which a restore and a recovery move the revision.</summary>
-    public static Option<long> RevisionBump() => new("--bump-revision")
+    public static Option<long?> RevisionBump() => new("--bump-revision")
     {
-        Description = "Move the revision this far ahead and compact the history, so that revisions and fencing tokens "
-            + "do not go back. 0 keeps the revision and the history.",
+        Description = "Move the revision exactly this far ahead, and compact the history. 0 keeps both. Default: move "
+            + "it to the clock, so that revisions and fencing tokens never go back.",
         HelpName = "N",
-        DefaultValueFactory = _ => StoreBackup.DefaultRevisionBump,
-        CustomParser = NumberOption.Parser("--bump-revision", 0, StoreBackup.MaxRevisionBump),
+        CustomParser = given => NumberOption.Parser("--bump-revision", 0, StoreBackup.MaxRevisionBump)(given),
     };
+
+    /// <summary>The warning of a restore or a recovery that moves the revision to the clock.</summary>
+    public static string NoWayBack =>
+        $"The first leader moves the revision to its clock. RaftKv {ProtocolVersions.OldestRelease} cannot run this "
+        + "cluster.";
 
     private static AdministrationCommand CreateSave(ClientOptions options)
     {
@@ -108,7 +113,7 @@ internal static class SnapshotCommand
     private static Command CreateRestore()
     {
         var (file, skipHash, bump, flags) = (BackupArgument(), SkipHashCheck(), RevisionBump(), new NodeFlags());
-        bump.Description += " For a snapshot of etcd, the default is 0.";
+        bump.Description += " For a snapshot that a real etcd has saved, the default is 0.";
         var command = new Command(
             "restore", "Make a node's data directory from a backup to create a new cluster, like `init`.") { file };
         var (ofEtcd, compacts) = (new EtcdRestoreFlags(), new Option<bool>("--mark-compacted")
@@ -127,7 +132,7 @@ internal static class SnapshotCommand
             var (options, founders) = ofEtcd.Load(parsed, flags);
             var isOfEtcd = await EtcdSnapshotFile.RecognizesAsync(backup);
             // A move from etcd loses no write, so its clients go on at their revisions.
-            var by = isOfEtcd && parsed.GetResult(bump) is not { Implicit: false } ? 0 : parsed.GetValue(bump);
+            var by = parsed.GetValue(bump) ?? (isOfEtcd && !await EtcdSnapshotFile.IsOwnAsync(backup) ? 0 : null);
             if (by == 0 && parsed.GetValue(compacts))
                 throw new UsageException("--mark-compacted needs a --bump-revision above 0.");
             var disablesAuth = parsed.GetValue(disableAuth);
@@ -167,6 +172,8 @@ internal static class SnapshotCommand
             if (disablesAuth)
                 await output.WriteLineAsync(
                     "Authentication is off: every client may do everything until `auth enable`.");
+            if (by is null && !parsed.GetValue(ofMachine))
+                await output.WriteLineAsync(NoWayBack);
             await output.WriteLineAsync(DescribeNewCluster(options, founders));
             JsonOutput.Print(parsed, new()
             {

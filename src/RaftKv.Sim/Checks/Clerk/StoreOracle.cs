@@ -109,6 +109,9 @@ internal sealed class StoreOracle
             .Where(change => StoreState.IsIn(range, change.Event.Key.Span));
     }
 
+    /// <summary>The revision that the cluster before this one has reached.</summary>
+    public long ReachedBefore { get; set; }
+
     public void Fail(string property, string details)
     {
         if (!IsRetired)
@@ -123,7 +126,7 @@ internal sealed class StoreOracle
     {
         LogStep.Replay(origin, Sizes, Run, by =>
         {
-            _states.Add(Present.Bump(by));
+            _states.Add(Present.Bump(by ?? 0) with { AwaitsClock = by is null || Present.AwaitsClock });
             _changes.Clear();
         });
         _states.RemoveRange(0, Position);
@@ -163,10 +166,14 @@ internal sealed class StoreOracle
                 + $"{Seconds.Duration(_world.Now - start.At)} since a call that could have renewed a lease");
         Sessions.Advance(state.NowMs);
         state = Run(state, command, result);
+        if (before.AwaitsClock && !state.AwaitsClock && state.Revision < ReachedBefore)
+            Fail(Promise.Revisions.Name, $"the first leader goes on at {state.Revision}, after {ReachedBefore}");
+        if (before.AwaitsClock && command.ClientId != default)
+            Fail(Promise.Revisions.Name, $"{command.Request} runs before the revision is raised");
         _states.Add(state);
         if (_sharesQuota)
             PeakBytes = Math.Max(PeakBytes, state.Bytes + Sessions.MostBytes);
-        if (before.BeganAt > 0 && state.Revision > before.Revision)
+        if (before is { BeganAt: > 0, AwaitsClock: false } && state.Revision > before.Revision)
             _changes.AddRange(state.LastChanges().Select(change => (change, _world.Now)));
         if (state.Leases.Count < _leases.Count)
             EndLeases(hasExpired: command.Operation == KvOperation.ExpireLeases);
@@ -188,6 +195,10 @@ internal sealed class StoreOracle
             case KvOperation.CloseSession:
                 Sessions.Close(command);
                 return state;
+            case KvOperation.BeginHistory when state.AwaitsClock && command.Parts.Clock > 0:
+                _changes.Clear();
+                var ahead = command.Parts.Clock - state.Revision;
+                return state.Bump(ahead > 0 ? ahead : 1_000_000_000_000) with { AwaitsClock = false };
             case KvOperation.BeginHistory:
                 return state.BeginHistory();
             case KvOperation.ExpireLeases:

@@ -112,6 +112,9 @@ internal sealed record StoreState
         static KeySpace Touch(KeySpace keys) => keys.Put(_open, _open).Delete(_open, ByteString.Empty);
     }
 
+    /// <summary>Whether the first leader after a restore or a recovery has yet to move the revision.</summary>
+    public bool AwaitsClock { get; init; }
+
     /// <summary>Moves the revision ahead and compacts the history, as a restore or a recovery does.</summary>
     public StoreState Bump(long by)
     {

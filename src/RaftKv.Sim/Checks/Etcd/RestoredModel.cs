@@ -15,17 +15,20 @@ internal static class RestoredModel
 {
     /// <param name="judged">The end of the history in which the backup was made.</param>
     /// <param name="replayed">The log up to the backup's last entry.</param>
-    /// <param name="bump">How far the revision moves ahead.</param>
+    /// <param name="given">How far the revision moves ahead; null: as far as a leader without a date moves it.</param>
     /// <param name="endOf">Gives the earliest end of a lease with a remaining time.</param>
-    public static Instant Of(Instant judged, ReplayedLog replayed, long bump, Func<TimeSpan, long> endOf)
+    public static Instant Of(Instant judged, ReplayedLog replayed, long? given, Func<TimeSpan, long> endOf)
     {
         var log = replayed.Store;
+        // The judged order has a raise that is still due already.
+        var bump = given ?? (log.AwaitsRevision ? 0 : 1_000_000_000_000);
         var keys = judged.Since(LastCommonRevision(judged.Keys, replayed)).Last().Keys;
         while (keys.Revision < log.Revision)
             keys = WithNextRevision(keys, replayed);
         // The first revision that can be read has no changes, so it needs one before it.
         keys = bump > 0
             ? keys.Bump(bump - 1).Skip().Compact(keys.Revision + bump)
+            : log.AwaitsRevision ? keys
             : keys.Compact(log.OldestRevision > 1 ? log.OldestRevision : KeySpace.Empty.Compacted);
         var leases = log.Query(KvRequest.ReadLeases()).Leases ?? [];
         var ttls = leases.ToImmutableSortedDictionary(lease => lease.Id, lease => (long)lease.Ttl.TotalSeconds);

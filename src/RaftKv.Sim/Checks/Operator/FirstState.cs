@@ -8,7 +8,7 @@ namespace RaftKv.Sim.Checks;
 internal sealed class FirstState
 {
     private readonly LogStep? _source;
-    private readonly long _bump;
+    private readonly long? _bump;
     private readonly string[] _content;
     private readonly long _revision;
     private readonly long _oldest;
@@ -16,15 +16,15 @@ internal sealed class FirstState
 
     /// <param name="source">The last step that the backup or the survivors have.</param>
     /// <param name="sizes">The sizes of the seed.</param>
-    /// <param name="bump">How far the revision moves ahead.</param>
+    /// <param name="bump">How far the revision moves ahead; null: the first leader moves it.</param>
     /// <param name="highestId">The highest id that the old group has used.</param>
-    public FirstState(LogStep? source, Sizes sizes, long bump, NodeId highestId)
+    public FirstState(LogStep? source, Sizes sizes, long? bump, NodeId highestId)
     {
         var store = LogStep.Replay(source, sizes);
-        if (bump > 0)
+        if (bump != 0)
             store.Apply(default, new KvCommand(KvRequest.BeginHistory, default, new RequestId(1), new RequestId(1)));
-        (_content, _revision, _highestId) = (LogStep.Describe(store), store.Revision + bump, highestId);
-        _oldest = bump > 0 ? _revision : store.OldestRevision;
+        (_content, _revision, _highestId) = (LogStep.Describe(store), store.Revision + (bump ?? 0), highestId);
+        _oldest = bump != 0 ? _revision : store.OldestRevision;
         (_source, _bump) = (source, bump);
     }
 
@@ -54,6 +54,6 @@ internal sealed class FirstState
             members.HighestId >= _highestId && members.IsRestored,
             $"{name} begins with the highest id {members.HighestId} and fingerprint {members.Founding:x}, but the "
             + $"old cluster has used {_highestId}");
-        return new LogStep(_source, null, _bump + store.Revision - _revision);
+        return new LogStep(new LogStep(_source, null, store.Revision - _revision), null, _bump);
     }
 }

@@ -10,12 +10,12 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 /// <param name="before">The step before; null: the empty store.</param>
 /// <param name="entry">The entry. A restart has none.</param>
-/// <param name="bump">How far a restart moves the revision.</param>
-internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
+/// <param name="bump">How far a restart moves the revision; null: its first leader does.</param>
+internal sealed class LogStep(LogStep? before, LogEntry? entry, long? bump = 0)
 {
     private readonly LogStep? _before = before;
     private readonly LogEntry? _entry = entry;
-    private readonly long _bump = bump;
+    private readonly long? _bump = bump;
 
     /// <summary>Code that can run the calls of a class up to this step.</summary>
     public IHostedClass? Class { get; init; } = before?.Class;
@@ -27,8 +27,8 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
     /// <param name="bumped">Gets each move of the revision.</param>
     /// <param name="created">Gets the store while it is empty.</param>
     public static KvStateMachine Replay(
-        LogStep? last, Sizes sizes, Action<LogIndex, KvCommand, KvResult>? applied = null, Action<long>? bumped = null,
-        Action<KvStateMachine>? created = null)
+        LogStep? last, Sizes sizes, Action<LogIndex, KvCommand, KvResult>? applied = null,
+        Action<long?>? bumped = null, Action<KvStateMachine>? created = null)
     {
         var steps = new Stack<LogStep>();
         for (var step = last; step is not null; step = step._before)
@@ -41,7 +41,7 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long bump = 0)
             if (step._entry is { Kind: EntryKind.Command } command)
                 store.Apply(command.Index, command.Data);
             store.BumpRevision(step._bump);
-            if (step._bump > 0)
+            if (step._bump != 0)
                 bumped?.Invoke(step._bump);
         }
 

@@ -29,7 +29,7 @@ internal static class ConfigurationSafety
             return;
         // The test scripts start servers from snapshots that no server has taken. Their configurations are unknown.
         var isKnown = last is not null || raft.Snapshot == SnapshotId.None;
-        if (isKnown && !raft.Configuration.Equals(last?.Configuration ?? Configuration.Empty))
+        if (isKnown && !raft.Configuration.EqualsWithNotes(last?.Configuration ?? Configuration.Empty))
             throw new InvariantViolationException("the last configuration in the log is in force",
                 $"{node.Id} uses {raft.Configuration}, but its log ends with {last?.Description ?? "none"}");
         node.Compared = (raft.Configuration, last);

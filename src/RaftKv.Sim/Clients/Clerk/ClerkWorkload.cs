@@ -154,8 +154,9 @@ internal sealed class ClerkWorkload : IWorkload
             _cluster.Current.Groups[number].Inherited += origin =>
             {
                 oracle.Inherit(origin);
+                oracle.ReachedBefore = reached;
                 Promise.Revisions.Require(
-                    oracle.Present.Revision >= reached,
+                    oracle.Present.AwaitsClock || oracle.Present.Revision >= reached,
                     $"group {number} begins at revision {oracle.Present.Revision}, after {reached}");
             };
         }

@@ -152,7 +152,7 @@ internal sealed class EtcdWorkload : IWorkload
     }
 
     /// <summary>Begins another history with the state of a backup. The clients go on, but no server runs.</summary>
-    public void BeginHistory(Instant judged, ReplayedLog log, long bump)
+    public void BeginHistory(Instant judged, ReplayedLog log, long? bump)
     {
         _world.Await("the last answers", () => _notes.Calls.TrueForAll(call => call.HasEnded || call.Process is null));
         // The clients read those answers.

@@ -54,7 +54,7 @@ internal sealed class RestartCheck(SimWorld world, Machine machine, KvServer ser
         if (store is null || restore is not { HasConfiguration: true })
             return;
         var index = found.Snapshot.Index;
-        if (index >= _raft.Snapshot.Index && !restore.Configuration.Equals(_raft.ConfigurationAt(index)))
+        if (index >= _raft.Snapshot.Index && !restore.Configuration.EqualsWithNotes(_raft.ConfigurationAt(index)))
             throw Broken($"would have the members {restore.Configuration} at entry {index}");
         var state = ReplicaState.Of(store);
         if (checks.StateAt(index) is { } expected && state != expected)

@@ -115,6 +115,11 @@ public sealed class Configuration : IEquatable<Configuration>
         other is not null && (HighestId, Founding) == (other.HighestId, other.Founding)
         && _members.AsSpan().SequenceEqual(other._members);
 
+    /// <summary>Also compares the notes, which programs cannot see.</summary>
+    internal bool EqualsWithNotes(Configuration other) =>
+        ReferenceEquals(this, other)
+        || (Equals(other) && _members.Zip(other._members).All(pair => pair.First.Note == pair.Second.Note));
+
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Configuration);
 

@@ -39,4 +39,10 @@ public readonly record struct Member(NodeId Id, string Address, MemberRole Role)
 
     /// <summary>Whether the member votes in C_old. Only useful in a joint configuration.</summary>
     public bool VotesInOld => Role is MemberRole.Voter or MemberRole.OutgoingVoter or MemberRole.DemotedVoter;
+
+    /// <summary>Whether two members have the same id, address and role.</summary>
+    public bool Equals(Member other) => (Id, Address, Role) == (other.Id, other.Address, other.Role);
+
+    /// <inheritdoc/>
+    public override int GetHashCode() => HashCode.Combine(Id, Address, Role);
 }

@@ -17,6 +17,9 @@ public sealed partial class Raft
     /// </summary>
     private bool CanCampaign => _configurations.IsVoter(Id, CommitIndex) || _blocksElection;
 
+    /// <summary>Whether a leader could begin a change of the members now.</summary>
+    internal bool MayChangeMembers => ReasonToWait() is null;
+
     private void OnChangeMembership(long number, IReadOnlyList<MemberChange> changes, bool force, NodeId[] disconnected)
     {
         if (Role != Role.Leader)

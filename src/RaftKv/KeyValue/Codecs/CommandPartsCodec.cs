@@ -19,6 +19,7 @@ internal static class CommandPartsCodec
 
         /// <summary>Has no field. It marks a recorded format above 6.</summary>
         NewerProtocol = 1 << 5,
+        Clock = 1 << 6,
     }
 
     public static void Write(ref SpanWriter writer, CommandParts parts)
@@ -29,6 +30,8 @@ internal static class CommandPartsCodec
             writer.Varint((ulong)parts.Protocol);
         parts.Caller?.Write(ref writer);
         parts.Class?.Write(ref writer);
+        if (flags.HasFlag(Part.Clock))
+            writer.Varint((ulong)parts.Clock);
     }
 
     public static CommandParts Read(ref SpanReader reader)
@@ -41,6 +44,7 @@ internal static class CommandPartsCodec
             HidesOwnWrites = flags.HasFlag(Part.HidesOwnWrites),
             Caller = flags.HasFlag(Part.Caller) ? SessionCaller.Read(ref reader) : null,
             Class = flags.HasFlag(Part.Class) ? ClassStamp.Read(ref reader) : null,
+            Clock = flags.HasFlag(Part.Clock) ? reader.Number("clock", 1, ClockRevision.Highest) : 0,
         };
         return FlagsOf(parts) == flags ? parts : throw reader.Malformed("parts", "are unknown or empty");
     }
@@ -60,6 +64,8 @@ internal static class CommandPartsCodec
             flags |= Part.Class;
         if (parts.HidesOwnWrites)
             flags |= Part.HidesOwnWrites;
+        if (parts.Clock > 0)
+            flags |= Part.Clock;
         return flags;
     }
 }

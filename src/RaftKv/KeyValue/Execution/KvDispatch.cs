@@ -31,6 +31,8 @@ internal sealed class KvDispatch(KvStateMachine machine)
         {
             case KvOperation.BeginHistory:
                 _state.BeginHistory();
+                if (command.Parts.Clock > 0)
+                    _state.RaiseTo(command.Parts.Clock);
                 return KvResult.Applied(_state.Revision);
             case KvOperation.Call when LeaderCalls.Include(command.Request):
                 return KvResult.Applied(_state.Revision);

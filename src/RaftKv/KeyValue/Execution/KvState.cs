@@ -91,6 +91,9 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <summary>The revision at which history began; 0: not yet. Keys without revisions were created by then.</summary>
     public long BeganAt { get; set; }
 
+    /// <summary>Whether the revision must still be raised after a restore or a recovery.</summary>
+    public RevisionRaise Raise { get; set; }
+
     /// <summary>The log's bytes of the command in progress. They never change, so a value can stay in them.</summary>
     public ReadOnlyMemory<byte> Command { get; set; }
 
@@ -122,6 +125,8 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         {
             var hash = Class.AddTo(HashMixer.Mix(HashMixer.Mix(EntriesDigest, (ulong)Revision), Sessions.Digest));
             var history = Format.AddTo(HashMixer.Mix((ulong)BeganAt, (ulong)OldestRevision));
+            if (Raise != RevisionRaise.None)
+                history = HashMixer.Mix(history, (ulong)Raise);
             return HasHistory ? Alarms.AddTo(HashMixer.Mix(hash, HashMixer.Mix(history, Leases.Digest))) : hash;
         }
     }
@@ -142,6 +147,26 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
             return;
         Revision = Math.Max(Revision, 1);
         BeganAt = OldestRevision = Revision;
+    }
+
+    /// <summary>
+    /// Moves the revision ahead and ends the history there. So no revision gets a second meaning, and a watch from
+    /// before fails instead of missing changes.
+    /// </summary>
+    public void Bump(long by)
+    {
+        BeginHistory();
+        Revision = checked(Revision + by);
+        Compact(Revision);
+    }
+
+    /// <summary>Raises the revision to a leader's <see cref="ClockRevision"/>, if that is due.</summary>
+    public void RaiseTo(long clock)
+    {
+        if (Raise != RevisionRaise.Due)
+            return;
+        Bump(ClockRevision.BumpOf(Revision, clock));
+        Raise = RevisionRaise.Done;
     }
 
     /// <summary>Changes or creates a key, as a part of the next revision.</summary>

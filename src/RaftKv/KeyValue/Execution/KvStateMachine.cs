@@ -92,6 +92,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// </summary>
     public bool HasHistory => _state.HasHistory;
 
+    /// <summary>Whether the store was restored or recovered, and has yet to get its new revision.</summary>
+    internal bool AwaitsRevision => _state.Raise == RevisionRaise.Due;
+
     /// <summary>The oldest revision that can be read; 0 without history.</summary>
     public long OldestRevision => _state.OldestRevision;
 
@@ -322,16 +325,16 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         Awaited.Count > 0 ? Awaited.GetValueOrDefault((command.ClientId, command.RequestId)) : null;
 
     /// <summary>
-    /// Moves the revision ahead and ends the history there, for a store that begins again from an earlier state. So no
-    /// revision gets a second meaning, and a watch from before fails instead of missing changes. 0 changes nothing.
+    /// Moves the revision ahead and ends the history there, for a store that begins again from an earlier state. 0
+    /// changes nothing. With <see langword="null"/>, the first leader will move it to its <see cref="ClockRevision"/>.
     /// </summary>
-    internal void BumpRevision(long by)
+    internal void BumpRevision(long? by)
     {
         if (by == 0)
             return;
-        _state.BeginHistory();
-        _state.Revision = checked(_state.Revision + by);
-        _state.Compact(_state.Revision);
+        _state.Bump(by ?? 0);
+        if (by is null)
+            _state.Raise = RevisionRaise.Due;
     }
 
     /// <summary>Closes the scratch file of the store. After that, the store must not be used.</summary>

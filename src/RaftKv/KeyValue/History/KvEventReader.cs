@@ -30,7 +30,8 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
     public bool IsWithinRevision => _returned > 0;
 
     /// <summary>Why the next changes cannot be read; <see langword="null"/> if they can.</summary>
-    public KvResult? Refusal => !machine.HasHistory ? KvResult.Refused(KvStatus.Busy, KvReason.NoHistory)
+    public KvResult? Refusal => !machine.HasHistory || machine.AwaitsRevision
+        ? KvResult.Refused(KvStatus.Busy, KvReason.NoHistory)
         : Next >= machine.OldestRevision ? null
         : KvResult.Refused(KvStatus.Rejected, KvReason.Compacted, (ulong)Next, (ulong)machine.OldestRevision);
 

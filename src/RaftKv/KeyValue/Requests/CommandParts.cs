@@ -12,6 +12,9 @@ internal sealed record CommandParts
     /// <summary>The protocol version that all members have, for the store to record; 0: none.</summary>
     public int Protocol { get; init; }
 
+    /// <summary>The leader's <see cref="ClockRevision"/>, for a store that awaits one; 0: none.</summary>
+    public long Clock { get; init; }
+
     /// <summary>Whether the leader has found no space for the write. The replicas then refuse it.</summary>
     public bool HasNoSpace { get; init; }
 

@@ -4,8 +4,8 @@ namespace RaftKv.KeyValue;
 
 /// <summary>
 /// Encodes the optional parts of a state: a varint with a flag for each part that the state has, then the fields of
-/// those parts, in the order of their flags. Only a command with <see cref="CommandParts"/> may give a state a part. A
-/// state never loses a part.
+/// those parts, in the order of their flags. Only a restore, a recovery or a command with <see cref="CommandParts"/>
+/// may give a state a part. A state never loses a part.
 /// </summary>
 internal static class SnapshotParts
 {
@@ -24,6 +24,7 @@ internal static class SnapshotParts
 
         /// <summary>Has no field. It marks a recorded format above 6.</summary>
         NewerProtocol = 1 << 2,
+        Raise = 1 << 3,
     }
 
     public static bool AreIn(KvState state) => FlagsOf(state) != Part.None;
@@ -36,6 +37,8 @@ internal static class SnapshotParts
             KvSnapshot.WriteVarint(destination, (ulong)state.Format.Protocol);
         if (flags.HasFlag(Part.Class))
             destination.Write(SpanWriter.Encode(state.Class.WriteHead));
+        if (flags.HasFlag(Part.Raise))
+            KvSnapshot.WriteVarint(destination, (ulong)state.Raise);
     }
 
     public static void Read(ref SpanReader reader, KvState state)
@@ -45,6 +48,8 @@ internal static class SnapshotParts
             state.Format.Record(RecordedFormat.Read(ref reader));
         if (flags.HasFlag(Part.Class))
             state.Class.ReadHead(ref reader);
+        if (flags.HasFlag(Part.Raise))
+            state.Raise = (RevisionRaise)reader.Number("raise", (long)RevisionRaise.Due, (long)RevisionRaise.Done);
         if (FlagsOf(state) != flags)
             throw reader.Malformed("parts", "are unknown or empty");
     }
@@ -58,6 +63,8 @@ internal static class SnapshotParts
             flags |= Part.NewerProtocol;
         if (state.Class.HasVersion)
             flags |= Part.Class;
+        if (state.Raise != RevisionRaise.None)
+            flags |= Part.Raise;
         return flags;
     }
 }

@@ -32,6 +32,9 @@ public sealed record KvServerOptions
     /// <summary>See <see cref="RaftNodeOptions.NodesReturn"/>.</summary>
     public bool NodesReturn { get; init; }
 
+    /// <summary>See <see cref="RaftNodeOptions.Advice"/>.</summary>
+    internal MemberAdvice Advice { get; init; } = MemberAdvice.ForProgram;
+
     /// <summary>See <see cref="RaftNodeOptions.Versions"/>.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 
@@ -51,6 +54,7 @@ public sealed record KvServerOptions
         Storage = Storage,
         Rpc = Rpc,
         NodesReturn = NodesReturn,
+        Advice = Advice,
         Versions = Versions,
         NewestFormat = NewestFormat,
         Permissions = Permissions,

@@ -42,6 +42,9 @@ internal sealed class StoreOwner(
 
     public int RecordedProtocol => machine.State.Format.Protocol;
 
+    public int LeastProtocol =>
+        Math.Max(RecordedProtocol, machine.State.Raise == RevisionRaise.None ? 0 : ProtocolVersions.WithClockRevision);
+
     public string? Difference => hosted?.Health.OwnDifference ?? hosted?.Health.SnapshotFault;
 
     public void RetryScratch() => options.ValueMemory?.Retry();

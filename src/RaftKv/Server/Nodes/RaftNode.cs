@@ -81,7 +81,6 @@ public sealed class RaftNode : IDisposable
         };
         Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);
-        Health.AddWarning(() => _founding.Warning);
         _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
@@ -218,7 +217,7 @@ public sealed class RaftNode : IDisposable
     /// <param name="machine">The group's state machine in its initial state.</param>
     /// <param name="observer">Observes the replica; may be <see langword="null"/>.</param>
     /// <exception cref="ArgumentException">A setting is out of range, or founders would split the cluster.</exception>
-    /// <exception cref="InvalidOperationException">The group is running.</exception>
+    /// <exception cref="InvalidOperationException">The group is running, or was just deleted.</exception>
     /// <exception cref="IOException">
     /// The disk cannot be read, is damaged, belongs to another node or cluster, or has unexpectedly no data of the
     /// group.
@@ -245,7 +244,11 @@ public sealed class RaftNode : IDisposable
         var founds = options.FirstStart.Configuration is not null;
         var hasRun = storage.HasEntries(stored);
         if (founds && !hasRun)
+        {
+            _founding.RequireUnused(stored, options);
             await _founding.RequireOneClusterAsync(storage, group, options);
+        }
+
         if (!hasRun && options.FirstStart.Configuration?.Founding != Founding)
             await _identity.KeepAsync();
         options = _budget.Fit(options, hasOwner: createOwner is not null);
@@ -267,9 +270,7 @@ public sealed class RaftNode : IDisposable
         Space.Start(options.Raft.ElectionTimeout);
         replica.Notices.Changed += () => _outages.Update(group, replica);
         if (isFirst)
-            Incarnations.Attach(replica);
-        if (founds && hasRun)
-            _founding.NoteRepeated(replica);
+            Incarnations.Attach(replica, new FounderGuard(this, replica));
         if (!replica.Raft.IsBlank)
             ((IReplica)replica).Gone(NodeId.None);
         Links.DialVotersIfLearner(replica.Raft);
@@ -302,8 +303,8 @@ public sealed class RaftNode : IDisposable
 
     /// <summary>
     /// Stops a group and deletes its data from this node. Do this on a node that is no longer a member of the group, or
-    /// on all nodes if nobody needs the group any more. A member that forgets its votes could vote twice. Restart the
-    /// nodes before you found a new group with the same number, because it would accept late messages of the old one.
+    /// on all nodes if nobody needs the group any more. A member that forgets its votes could vote twice. Until its
+    /// restart, the node refuses to found a group with the same number, which would take late messages of the old one.
     /// </summary>
     /// <exception cref="IOException">The disk fails. Then the node must stop.</exception>
     public async Task DeleteGroupAsync(GroupId group)
@@ -312,6 +313,7 @@ public sealed class RaftNode : IDisposable
         var stored = Find(group) is { } replica ? _options.StoredAs(group, replica.Raft.Id) : group;
         await StopGroupAsync(group);
         var storage = await OpenStorageAsync(FirstStart.Refused);
+        _founding.NoteDeleted(stored, storage);
         if (group == GroupId.First)
             await Incarnations.OutliveFirstGroupAsync();
         await _identity.KeepAsync();

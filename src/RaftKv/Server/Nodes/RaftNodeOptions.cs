@@ -41,6 +41,9 @@ public sealed record RaftNodeOptions
     /// </summary>
     public bool NodesReturn { get; init; }
 
+    /// <summary>The settings and commands that a message about lost data names.</summary>
+    internal MemberAdvice Advice { get; init; } = MemberAdvice.ForProgram;
+
     /// <summary>The protocol versions that the node supports. Tests run the last release in this way.</summary>
     internal ProtocolVersions Versions { get; init; } = ProtocolVersions.Supported;
 

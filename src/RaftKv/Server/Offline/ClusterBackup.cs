@@ -173,7 +173,7 @@ public static class ClusterBackup
     /// checksum of a backup covers the old cluster's fingerprint.
     /// </summary>
     internal static ulong FoundingOf(
-        Configuration founders, IEnumerable<SnapshotFile> parts, long revisionBump, bool isEdited = false,
+        Configuration founders, IEnumerable<SnapshotFile> parts, long? revisionBump, bool isEdited = false,
         ReadOnlySpan<byte> shardMap = default)
     {
         var hash = new XxHash3();
@@ -181,7 +181,7 @@ public static class ClusterBackup
         var bytes = new byte[sizeof(long)];
         var numbers = parts.SelectMany(
             part => (long[])[part.Id.Index.Value, part.Id.Term.Value, part.StreamBytes, part.Header.ContentChecksum]);
-        foreach (var number in numbers.Append(revisionBump))
+        foreach (var number in numbers.Append(revisionBump ?? -1))
         {
             BinaryPrimitives.WriteInt64LittleEndian(bytes, number);
             hash.Append(bytes);

@@ -87,6 +87,9 @@ internal interface IReplicaOwner
     /// <summary>The protocol version that the log has recorded, and so every member needs; 0: none.</summary>
     int RecordedProtocol => 0;
 
+    /// <summary>The least protocol version of a server that can read the state.</summary>
+    int LeastProtocol => 0;
+
     /// <summary>How the state differs from a leader's, or why it cannot be saved. Either rules out a backup.</summary>
     string? Difference => null;
 

@@ -147,7 +147,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
         catch (ClerkException)
         {
             // The cluster may have no leader for lack of this member.
-            return plan.IsNew && MemberProfile.Of(Find(newest.Configuration)) is { HasRun: true }
+            return plan.IsNew && FirstStarts.HasRun(Find(newest.Configuration))
                 ? newest.Configuration
                 : null;
         }
@@ -219,7 +219,7 @@ internal sealed partial class BlankMember(MemberPlan plan, KvServerOptions optio
     [LoggerMessage(
         12, LogLevel.Warning,
         "this server creates a new, empty cluster without {Absent}. If an absent server has data, there are two "
-        + "clusters now. WaitForAllMembers=true rules that out",
+        + "clusters now. Without WaitForAllMembers=false, it would have waited",
         EventName = "FoundingWithout")]
     private static partial void LogFoundingWithout(ILogger logger, string absent);
 

@@ -15,9 +15,7 @@ internal sealed class DamagedMember(StoreNodeOptions options, NodePlatform platf
 {
     private KvServerOptions Server => options.Server;
 
-    private MemberAdvice Advice => options.IsHosted || Server.KeyValue.Class is not null
-        ? MemberAdvice.ForClass
-        : options.Plan?.Advice ?? MemberAdvice.ForServe;
+    private MemberAdvice Advice => options.Advice;
 
     private string Replace => $"move its directory away, and replace this member. {Advice.Replace}";
 

@@ -41,8 +41,6 @@ internal sealed partial class JoiningNode
 
     private bool KnowsNoCluster => _life.Durable is { Founding: 0 };
 
-    private bool HasAskedAll => Array.TrueForAll(_named, member => member.WasAsked);
-
     /// <summary>Guards a node that has just started, if it has no data.</summary>
     public static void Guard(RaftNode node, IReplica replica, StoreNodeOptions options, ILogger log)
     {
@@ -68,8 +66,9 @@ internal sealed partial class JoiningNode
             return false;
         }
 
-        if (KnowsNoCluster)
-            return MayJoinUnconfirmed(caller);
+        // A node whose options name nobody has asked for no cluster in particular.
+        if (KnowsNoCluster && _named.Length == 0)
+            return true;
         WarnOf(caller);
         AskNamedMembers();
         return false;
@@ -90,14 +89,6 @@ internal sealed partial class JoiningNode
             LogOtherCluster(_log, caller);
         else
             LogUnknownCluster(_log, caller);
-    }
-
-    /// <summary>The options may name only members that are gone, or other new nodes.</summary>
-    private bool MayJoinUnconfirmed(string caller)
-    {
-        if (HasAskedAll && _named.Length > 0)
-            LogUnconfirmed(_log, caller);
-        return HasAskedAll;
     }
 
     /// <summary>Asks each member on its own, so that a silent one delays no other answer.</summary>
@@ -121,15 +112,14 @@ internal sealed partial class JoiningNode
             member.IsQuestionDue = false;
             var strangers = _strangers.Count;
             var answer = await calls.AskOneAsync(member.Address, cancellationToken: stopping);
-            member.WasAsked = true;
             member.StrangersWhenAsked = strangers;
-            member.HasNamedCluster = answer.Status is { Configuration.Founding: not 0 };
-            if (answer.Status is { Configuration.Founding: not 0 and var founding, Incarnation: var incarnation })
-            {
-                member.Cluster = new ClusterLife(founding, incarnation);
-                if (IsWaiting && KnowsNoCluster)
-                    _life.Expect(founding, incarnation);
-            }
+            // A node outside the controller of a store with shards names only its incarnation.
+            var told = new ClusterLife(answer.Status?.Configuration.Founding ?? 0, answer.Status?.Incarnation ?? 0);
+            member.HasNamedCluster = told is not (0, 0);
+            if (member.HasNamedCluster)
+                member.Cluster = told;
+            if (told.Founding != 0 && IsWaiting && KnowsNoCluster)
+                _life.Expect(told.Founding, told.Incarnation);
 
             await Task.Delay(_options.Replica.Raft.ElectionTimeout, _node.Time, stopping);
         }
@@ -149,21 +139,12 @@ internal sealed partial class JoiningNode
         EventName = "CalledByUnknownCluster")]
     private static partial void LogUnknownCluster(ILogger logger, string caller);
 
-    [LoggerMessage(
-        17, LogLevel.Warning,
-        "this node joins the cluster of {Caller}, because no member in its options has told it of a cluster",
-        EventName = "JoinsUnconfirmed")]
-    private static partial void LogUnconfirmed(ILogger logger, string caller);
-
     private sealed class NamedMember(string address)
     {
         public string Address => address;
 
         /// <summary>The cluster in its last answer that had one.</summary>
         public ClusterLife? Cluster { get; set; }
-
-        /// <summary>Whether a question has ended, with or without an answer.</summary>
-        public bool WasAsked { get; set; }
 
         /// <summary>How many strangers had called before the last question that has ended.</summary>
         public int StrangersWhenAsked { get; set; }

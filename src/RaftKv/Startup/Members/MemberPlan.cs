@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using RaftKv.Consensus;
+using RaftKv.Server;
 
 namespace RaftKv.Startup;
 

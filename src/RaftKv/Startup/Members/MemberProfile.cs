@@ -1,4 +1,5 @@
 using RaftKv.Consensus;
+using RaftKv.Server;
 
 namespace RaftKv.Startup;
 
@@ -24,12 +25,16 @@ internal sealed record MemberProfile(string Name, bool UsesTls)
         ? new MemberProfile(name, marks.Contains('t', StringComparison.Ordinal))
         {
             ClientUrls = urls,
-            HasRun = marks.Contains('r', StringComparison.Ordinal),
+            HasRun = FirstStarts.HasRun(member),
             AwaitsVote = marks.Contains('v', StringComparison.Ordinal),
         }
         : null;
 
+    /// <summary>Whether the members have names, as with etcd's flags.</summary>
+    public static bool AreIn(Configuration members) =>
+        members.Members.Any(member => member.Note?.Contains('\n', StringComparison.Ordinal) == true);
+
     /// <summary>Encodes the profile as three lines: a letter for each property that holds, name and URLs.</summary>
     public string ToNote() =>
-        $"{(UsesTls ? "t" : "")}{(HasRun ? "r" : "")}{(AwaitsVote ? "v" : "")}\n{Name}\n{ClientUrls}";
+        $"{(UsesTls ? "t" : "")}{(HasRun ? FirstStarts.Mark : "")}{(AwaitsVote ? "v" : "")}\n{Name}\n{ClientUrls}";
 }

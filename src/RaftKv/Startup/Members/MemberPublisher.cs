@@ -95,7 +95,7 @@ internal sealed partial class MemberPublisher : IDisposable
             if (_plan.Addresses.AreInDoubt)
                 await AskForAddressesAsync(calls);
             var self = Raft.Configuration.Find(Raft.Id);
-            var isTooEarly = LateFounder.IsNewFounder(self) && !_node.HasEnteredCluster;
+            var isTooEarly = FounderGuard.IsNewFounder(self) && !_node.HasEnteredCluster;
             if (self is { } member && member.Note != _note && !isTooEarly)
                 await PublishAsync(calls, member);
             var isCheap = isTooEarly || self is null || Raft.Configuration.Members.Count == 1;

@@ -302,7 +302,7 @@ public sealed class FaultFalseAlarmTests
         site.Settle();
 
         Assert.Null(run.World.Failure);
-        Assert.Equal(2, node.Server!.StateMachine.Revision / StoreBackup.DefaultRevisionBump);
+        Assert.Equal(2, node.Server!.StateMachine.Revision / StoreBackup.UsualRevisionBump);
 
         void CrashAfterSnapshot(string change)
         {

@@ -221,7 +221,7 @@ internal sealed class EtcdMembers : IEtcdPorts
         var members = raft.ConfigurationAt(raft.CommitIndex);
         if (_cluster.Current.Groups[0].FirstState is not null)
             return members.IsRestored ? members.Founding : null;
-        return _hasEtcdFlags && !members.HasNotes ? null : 0;
+        return _hasEtcdFlags && !Startup.MemberProfile.AreIn(members) ? null : 0;
     }
 
     private void Serve(int host, KvServer server, KvServerOptions options, NodePlatform platform)

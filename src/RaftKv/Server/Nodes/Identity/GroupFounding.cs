@@ -1,4 +1,3 @@
-using Microsoft.Extensions.Logging;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Rpc;
@@ -7,24 +6,14 @@ using RaftKv.Storage;
 namespace RaftKv.Server;
 
 /// <summary>Guards the groups that a program starts with <see cref="FirstStart.Founds"/>.</summary>
-internal sealed partial class GroupFounding(
+internal sealed class GroupFounding(
     RaftNodeOptions options, NodePlatform platform, NodeIdentity identity, IEnumerable<IReplica> replicas)
 {
-    /// <summary>The warning for a program that founds at every start. <c>client status</c> looks for it.</summary>
-    public const string RepeatedWarning =
-        "the program passes FirstStart.Founds although this node has run before. If its directory is ever lost, it "
-        + "will vote again, and acknowledged writes can be lost. Found the cluster once, with RaftNode.FoundAsync, and "
-        + "pass FirstStart.Refused at every start";
-
     private readonly HashSet<NodeId> _acceptedFounders = [options.Id];
-    private readonly HashSet<IReplica> _repeated = [];
+    private readonly HashSet<GroupId> _deleted = [];
 
     // Groups may start at the same time. Then the node has no fingerprint yet, and will get this one.
     private ulong _firstFounding;
-    private bool _hasWarned;
-
-    /// <summary>The <see cref="RepeatedWarning"/>, if it applies. A lone member has nobody to outvote.</summary>
-    public string? Warning => _repeated.Any(HasPeers) ? RepeatedWarning : null;
 
     /// <summary>
     /// Refuses a new group that would split the cluster. A node takes the fingerprint of its first group, so a founder
@@ -52,27 +41,22 @@ internal sealed partial class GroupFounding(
         _acceptedFounders.UnionWith(NodesOf(founders));
     }
 
-    /// <summary>Notes that a group with data has started with <see cref="FirstStart.Founds"/>.</summary>
-    public void NoteRepeated<TResult>(Replica<TResult> replica)
+    /// <summary>Notes that a group is about to be deleted. Shards need no note: their replicas get new ids.</summary>
+    public void NoteDeleted(GroupId group, NodeStorage storage)
     {
-        _repeated.Add(replica);
-        replica.Ended += () => _repeated.Remove(replica);
-        replica.Notices.Changed += WarnOnce;
-        WarnOnce();
-
-        void WarnOnce()
-        {
-            if (_hasWarned || !HasPeers(replica))
-                return;
-            _hasWarned = true;
-            LogRepeated(platform.Logging.CreateLogger("RaftKv.Node"), RepeatedWarning);
-        }
+        if (!options.NodesReturn && storage.HasEntries(group))
+            _deleted.Add(group);
     }
 
-    private static bool HasPeers(IReplica replica) => replica.Raft.Configuration.Members.Count > 1;
-
-    [LoggerMessage(LogLevel.Warning, "{Warning}", EventName = "FoundsAgain")]
-    private static partial void LogRepeated(ILogger logger, string warning);
+    /// <summary>Refuses a new group that would take late messages of a deleted one. A restart ends those.</summary>
+    /// <exception cref="InvalidOperationException">The number was in use, and the group has other members.</exception>
+    public void RequireUnused(GroupId group, ReplicaOptions replica)
+    {
+        if (_deleted.Contains(group) && replica.FirstStart.Configuration!.Members.Count > 1)
+            throw new InvalidOperationException(
+                $"This node has deleted {group}, and a new group would take late messages of that one. Choose another "
+                + "number, or first delete the group on all nodes, and restart them.");
+    }
 
     private IEnumerable<NodeId> NodesOf(Configuration group) => group.Members.Select(each => options.NodeOf(each.Id));
 

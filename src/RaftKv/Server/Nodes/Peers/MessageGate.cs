@@ -9,6 +9,8 @@ internal sealed class MessageGate(
     IReadOnlyDictionary<GroupId, IReplica> groups, NodeIdentity identity, NodeIncarnation incarnation,
     PeerAdmission peers, PeerLinks links)
 {
+    private readonly FirstStarts _firstStarts = new(incarnation, links);
+
     /// <returns>Why the connection must end; <see langword="null"/> if it stays.</returns>
     public string? Receive(GroupId group, in Message message, Hello sender, IncarnationStamp stamp)
     {
@@ -35,6 +37,8 @@ internal sealed class MessageGate(
         // The store may have outgrown a learner since its hello.
         if (peers.Admits(sender, replica, out var refusal))
             replica.Receive(message);
+        if (group == GroupId.First && message.Kind == MessageKind.AppendReply)
+            _firstStarts.Record(replica);
         return refusal;
     }
 }

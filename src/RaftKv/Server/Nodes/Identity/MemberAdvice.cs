@@ -1,4 +1,4 @@
-namespace RaftKv.Startup;
+namespace RaftKv.Server;
 
 /// <summary>The settings and commands that the messages about lost or damaged data name.</summary>
 /// <param name="Directory">The setting for the data directory.</param>
@@ -19,6 +19,11 @@ internal sealed record MemberAdvice(string Directory, string Founders, string Re
         "To replace it, run `raftkv client member remove`, start it with a new id and `serve --join`, and run "
         + "`raftkv client member add`.",
         "run `raftkv recover`");
+
+    public static MemberAdvice ForProgram { get; } = new(
+        "the directory", "first configuration",
+        "To replace it, remove it from the members, start it with a new id and FirstStart.Joins, and add it.",
+        "use ClusterRecovery");
 
     public static MemberAdvice ForClass { get; } = new(
         "DataDirectory", "value of Members or Start",

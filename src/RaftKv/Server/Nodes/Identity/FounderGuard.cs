@@ -1,0 +1,128 @@
+using RaftKv.Consensus;
+using RaftKv.Storage;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Keeps a founder out of a cluster in which it has run with other data. A founding or a restore that is repeated gives
+/// it its former id, but not its votes and entries. Use it on the node's loop only.
+/// </summary>
+/// <remarks>
+/// A new directory first asks all other founders for the record of <see cref="FirstStarts"/>, and hears nobody
+/// meanwhile. Some may be down. So it also asks each caller from an incarnation that has begun without it.
+/// </remarks>
+internal sealed class FounderGuard
+{
+    private readonly RaftNode _node;
+    private readonly IReplica _replica;
+    private readonly MemberChannels _channels;
+
+    /// <summary>The servers that were asked, and whether the member may hear them.</summary>
+    private readonly Dictionary<(NodeId Server, ulong Incarnation), bool> _mayHear = [];
+    private int _openQuestions;
+
+    public FounderGuard(RaftNode node, IReplica first)
+    {
+        _node = node;
+        _replica = first;
+        _channels = new MemberChannels(node, GroupId.First);
+    }
+
+    /// <summary>Whether the node waits for the other founders. It must not hear anybody meanwhile.</summary>
+    public bool IsAsking => _openQuestions > 0 && IsUndecided;
+
+    private Raft Raft => _replica.Raft;
+
+    private Member? Self => Raft.Configuration.Find(Raft.Id);
+
+    private bool IsUndecided => !_replica.IsStopped && _node is { HasEnteredCluster: false, Incarnation: 0 };
+
+    /// <summary>Whether a member has its vote from the founding, and is not known to have run.</summary>
+    public static bool IsNewFounder(Member? member) =>
+        member is { Role: MemberRole.Voter } && !FirstStarts.HasRun(member);
+
+    /// <summary>Asks the other founders, if the directory has only what a founding or a restore writes.</summary>
+    public void Start()
+    {
+        if (!IsUndecided || _node.Incarnations.Stamp.Incarnation != 0 || !IsNewFounder(Self))
+            return;
+        foreach (var other in Raft.Configuration.Members.Where(member => member.Id != Raft.Id))
+        {
+            _openQuestions++;
+            _replica.Background.Run(_ => AskFounderAsync(other), then: Answered);
+        }
+    }
+
+    /// <summary>Says whether to hear a server of an incarnation that has begun without this node's data.</summary>
+    public bool MayHear(NodeId sender, string address, ulong incarnation)
+    {
+        if (!IsNewFounder(Self))
+            return true;
+        if (_mayHear.TryAdd((sender, incarnation), false))
+            _replica.Background.Run(_ => AskCallerAsync(sender, address, incarnation));
+        return _mayHear[(sender, incarnation)];
+    }
+
+    private void Answered()
+    {
+        // The node has dropped the answers to its first pre-votes.
+        if (--_openQuestions == 0 && IsUndecided)
+            _replica.Gone(NodeId.None);
+    }
+
+    private async Task AskFounderAsync(Member founder)
+    {
+        for (var attempt = 0; IsUndecided; attempt++)
+        {
+            var status = await _channels.AskStatusAsync(founder, Raft.Options.MemberCallTimeout);
+            if (IsUndecided && status is not null && KnowsOtherDirectory(status))
+                throw Refusal($"the member at {founder.Address} says so");
+            // A founder that reads its data may have the record. At first, it does not know how much it has to read.
+            if (status is not { IsStarting: true } || (status.StartBytes == 0 && attempt > 0))
+                return;
+            await Task.Delay(Raft.Options.HeartbeatInterval, _node.Time);
+        }
+    }
+
+    private async Task AskCallerAsync(NodeId sender, string address, ulong incarnation)
+    {
+        // The sender may have moved since the founding.
+        string[] addresses = Raft.Configuration.Find(sender) is { } known && known.Address != address
+            ? [address, known.Address]
+            : [address];
+        for (var attempt = 0; IsUndecided; attempt++)
+        {
+            var asked = addresses[attempt % addresses.Length];
+            var status = await _channels.AskStatusAsync(asked, Raft.Options.MemberCallTimeout);
+            // The sender may have lost its own directory since its message, and then knows nothing about that cluster.
+            if (IsUndecided && status?.Id == sender && status.Incarnation == incarnation)
+            {
+                // Any other server may be the remains of a cluster that the operator has replaced on purpose.
+                if (KnowsOtherDirectory(status) && status.Role == Role.Leader)
+                    throw Refusal($"its leader is at {address}");
+                if (!KnowsOtherDirectory(status) && status.Configuration.Members.Count > 0)
+                {
+                    _mayHear[(sender, incarnation)] = true;
+                    return;
+                }
+            }
+
+            await Task.Delay(Raft.Options.ElectionTimeout, _node.Time);
+        }
+    }
+
+    /// <summary>A node that has left the controller has no record, but may still vote in its shards.</summary>
+    private bool KnowsOtherDirectory(ServerStatus other) => other.Configuration.Find(Raft.Id) is { } self
+        ? FirstStarts.HasRun(self)
+        : _node.Options.NodesReturn && other.Configuration.Members.Count > 0;
+
+    private MissingStorageException Refusal(string witness)
+    {
+        var advice = _node.Options.Advice;
+        return new MissingStorageException(
+            $"This member has a new directory, and the cluster knows that it has run: {witness}. Look for its data: is "
+            + $"{advice.Directory} right, and the volume mounted? If the data is lost, the member must not vote again, "
+            + $"so move the new directory away. {advice.Replace} To begin anew with all members instead, first stop the "
+            + "old ones.");
+    }
+}
