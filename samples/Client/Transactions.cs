@@ -22,14 +22,12 @@ internal static class Transactions
         Console.WriteLine(move.Succeeded ? "alice has moved" : "nothing has changed");
 
         var range = new KvScan { Prefix = "seat/", Limit = 100 };
-        while (true)
+        while (range is not null)
         {
             var page = await clerk.ScanAsync(range);
             foreach (var item in page.Items)
                 Console.WriteLine($"{item.Key} = {item.GetString()}");
-            if (page.Next is not { } next)
-                break;
-            range = range with { From = next };
+            range = page.RestOf(range);
         }
 
         var result = await clerk.ReadAsync(

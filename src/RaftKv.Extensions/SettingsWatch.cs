@@ -86,9 +86,9 @@ internal sealed class SettingsWatch(
         {
             var page = await clerk.ScanAsync(range, _stop.Token);
             items.AddRange(page.Items);
-            if (page.Next is null)
+            if (page.RestOf(range) is not { } rest)
                 return ([.. items.OrderBy(item => item.ModRevision)], SpansShards ? NoCommonRevision : page.Revision);
-            range = range with { From = page.Next, Revision = page.Revision };
+            range = rest;
         }
     }
 

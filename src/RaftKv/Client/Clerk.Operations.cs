@@ -67,6 +67,7 @@ public sealed partial class Clerk
             static result => new ScanPage(result.Page!.Items, result.Page.Next, result.Revision)
             {
                 Count = result.Page.Count,
+                ShardRevisions = result.Page.ShardRevisions,
             },
             cancellationToken);
 

@@ -29,14 +29,31 @@ public readonly record struct SwapResult(bool Swapped, ReadOnlyMemory<byte>? Pre
 
 /// <summary>The result of a scan.</summary>
 /// <param name="Items">The first keys of the range with their values, in order.</param>
-/// <param name="Next">
-/// The start of the next page: <c>range with { From = page.Next }</c>; <see langword="null"/> at the end of the range.
-/// </param>
-/// <param name="Revision">The store's revision, at which all items were read.</param>
+/// <param name="Next">The first key of the next page; <see langword="null"/> at the end of the range.</param>
+/// <param name="Revision">The store's revision, at which all items were read; 0 for a range over all shards.</param>
 public sealed record ScanPage(IReadOnlyList<KeyValue.KvItem> Items, KeyValue.KvKey? Next, long Revision)
 {
     /// <summary>The number of keys in the whole range, whatever the limit is.</summary>
     public long Count { get; init; }
+
+    /// <summary>See <see cref="KeyValue.KvScan.ShardRevisions"/>.</summary>
+    internal IReadOnlyList<long>? ShardRevisions { get; init; }
+
+    /// <summary>
+    /// The range of the next page, at the revision of the first one; <see langword="null"/> after the last page. Each
+    /// shard keeps the revision that it had for the first page.
+    /// </summary>
+    /// <param name="range">The range that this page was read with.</param>
+    public KeyValue.KvScan? RestOf(KeyValue.KvScan range)
+    {
+        ArgumentNullException.ThrowIfNull(range);
+        return Next is null ? null : range with
+        {
+            From = Next,
+            Revision = range.Revision != 0 ? range.Revision : Revision,
+            ShardRevisions = range.ShardRevisions ?? ShardRevisions,
+        };
+    }
 }
 
 /// <summary>The result of a transaction.</summary>

@@ -43,8 +43,8 @@ public interface IClerk
     /// <summary>Sets a key's value if it has the expected value. Otherwise returns the current value.</summary>
     /// <param name="key">The key.</param>
     /// <param name="expected">
-    /// The expected value; <see langword="null"/>: the key must be absent. Beware: C# turns a null array into an empty
-    /// value, and also the null in <c>isNew ? null : memory</c>. Pass an array as <c>bytes?.AsMemory()</c>.
+    /// The expected value; <see langword="null"/>: the key must be absent. C# turns the null in
+    /// <c>isNew ? null : memory</c> into an empty value, so give that expression the type of this parameter.
     /// </param>
     /// <param name="value">The value to set.</param>
     /// <param name="cancellationToken">Ends the call.</param>
@@ -61,6 +61,12 @@ public interface IClerk
     /// <param name="cancellationToken">Ends the call.</param>
     ValueTask<SwapResult> CompareAndSwapAsync(
         KvKey key, string? expected, string value, CancellationToken cancellationToken = default);
+
+    /// <summary>Compares and swaps with an array as the expected value. A null array means an absent key.</summary>
+    sealed ValueTask<SwapResult> CompareAndSwapAsync<TBytes>(
+        KvKey key, TBytes? expected, ReadOnlyMemory<byte> value, CancellationToken cancellationToken = default)
+        where TBytes : class, IReadOnlyList<byte> =>
+        CompareAndSwapAsync(key, OptionalBytes.Of(expected), value, cancellationToken);
 
     /// <summary>Reads a range of keys in order, from one snapshot. Returns as many as fit into one response.</summary>
     ValueTask<ScanPage> ScanAsync(KvScan range, CancellationToken cancellationToken = default);

@@ -60,6 +60,11 @@ internal sealed class ShardClients(
         client.Dispose();
     }
 
+    private static ClerkOperation AtRevisionOf(int shard, ClerkOperation operation) =>
+        operation.Request.Range is { ShardRevisions: { } revisions } range
+            ? operation with { Request = KvRequest.Scan(range with { Revision = revisions[shard - 1] }) }
+            : operation;
+
     /// <summary>A store chooses odd ids. The cache asks for an even one to mark an entry that does not slide.</summary>
     private KvRequest WithIdIn(int shard, KvRequest grant)
     {
@@ -70,7 +75,10 @@ internal sealed class ShardClients(
     private async Task<Ending> ReadAllAsync(ClerkOperation operation, CancellationToken callers)
     {
         Task<Ending>[] reads =
-            [.. Enumerable.Range(1, _clients.Length).Select(each => ClientOf(each).RunAsync(operation, callers))];
+        [
+            .. Enumerable.Range(1, _clients.Length)
+                .Select(shard => ClientOf(shard).RunAsync(AtRevisionOf(shard, operation), callers)),
+        ];
         var parts = new List<KvResult>();
         foreach (var read in reads)
         {
@@ -82,7 +90,7 @@ internal sealed class ShardClients(
 
         var whole = new KvResult(KvStatus.Ok) { IsStale = operation.Consistency == ReadConsistency.Stale };
         return operation.Request is { Operation: KvOperation.Scan, Range: { } range }
-            ? whole with { Page = ShardPages.Merge(parts.ConvertAll(part => part.Page!), range.Limit) }
+            ? whole with { Page = ShardPages.Merge(parts, range.Limit) }
             : whole with { Leases = [.. parts.SelectMany(part => part.Leases ?? []).OrderBy(lease => lease.Id)] };
     }
 

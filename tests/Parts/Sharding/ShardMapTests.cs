@@ -57,9 +57,10 @@ public sealed class ShardMapTests
     public void Pages_of_several_shards_end_where_the_first_one_ends()
     {
         KvPage[] pages = [Page("h", "a", "d", "g"), Page(null, "b", "e", "z"), Page("f", "c")];
-        Assert.Equal("a b c d e, then f", Text(ShardPages.Merge(pages, 0)));
-        Assert.Equal("a b, then c", Text(ShardPages.Merge(pages, 2)));
-        Assert.Equal("b e z", Text(ShardPages.Merge(pages[1..2], 0)));
+        var results = pages.Select(page => new KvResult(KvStatus.Ok) { Page = page }).ToList();
+        Assert.Equal("a b c d e, then f", Text(ShardPages.Merge(results, 0)));
+        Assert.Equal("a b, then c", Text(ShardPages.Merge(results, 2)));
+        Assert.Equal("b e z", Text(ShardPages.Merge(results[1..2], 0)));
 
         static KvPage Page(string? next, params string[] keys) =>
             new([.. keys.Select(key => new KvItem(key, default))], next);

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using RaftKv.Client;
 using RaftKv.KeyValue;
 
 namespace RaftKv.Node.Commands;
@@ -27,15 +28,15 @@ internal static class ScanCommand
             await using var clerk = options.Connect(parsed);
             await using var reader = new ReaderMonitor(parsed.InvocationConfiguration.Output, cancellationToken);
             var left = parsed.GetValue(limit);
-            var range = new KvScan
+            KvScan? range = new()
             {
                 Prefix = parsed.GetValue(prefix) ?? "",
                 From = parsed.GetValue(from) ?? "",
                 To = parsed.GetValue(to),
             };
-            while (left != 0 && !reader.HasGone)
+            while (range is not null && left != 0 && !reader.HasGone)
             {
-                var page = await clerk.ScanAsync(range with { Limit = left ?? 0 }, cancellationToken);
+                var page = await ReadPageAsync(clerk, range with { Limit = left ?? 0 }, cancellationToken);
                 foreach (var (key, value) in page.Items)
                 {
                     var line = $"{EscapedText.Of(key.Bytes.Span)}\t{EscapedText.Of(value.Span)}";
@@ -43,13 +44,27 @@ internal static class ScanCommand
                 }
 
                 left -= page.Items.Count;
-                if (page.Next is null)
-                    break;
-                range = range with { From = page.Next };
+                range = page.RestOf(range);
             }
 
             return ExitCode.Good;
         });
         return command;
+    }
+
+    private static async Task<ScanPage> ReadPageAsync(Clerk clerk, KvScan range, CancellationToken cancellationToken)
+    {
+        try
+        {
+            return await clerk.ScanAsync(range, cancellationToken);
+        }
+        catch (KvRejectedException refused) when (refused.Refusal?.Reason == KvReason.Compacted)
+        {
+            throw new IOException(
+                $"The output ends before {range.From.Quoted()}, because the store has compacted the revision that it "
+                + "shows. Scan again into a file, so that no slow reader holds it up, or let the store keep more "
+                + "history.",
+                refused);
+        }
     }
 }

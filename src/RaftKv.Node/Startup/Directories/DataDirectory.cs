@@ -26,6 +26,7 @@ internal static class DataDirectory
     [
         "lost+found", ".snapshot", ".snapshots", ".zfs", FileDisk.LockFileName, DataPaths.RecordName,
         LogStage.NameInData, DataPaths.RecordName + TemporaryFiles.Suffix, LogStage.NameInData + TemporaryFiles.Suffix,
+        EtcdDirectory.GuardName,
     ];
 
     /// <summary>Whether an existing directory has neither data nor files of anybody else.</summary>

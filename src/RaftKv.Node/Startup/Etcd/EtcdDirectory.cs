@@ -4,11 +4,14 @@ using RaftKv.Storage;
 namespace RaftKv.Node.Startup;
 
 /// <summary>
-/// Keeps RaftKv out of etcd's data directory. Both take the same flags, so it would overlook etcd's files and serve an
-/// empty store.
+/// Keeps RaftKv and etcd out of each other's data directory. Both take the same flags, so each would overlook the
+/// other's files and serve an empty store.
 /// </summary>
 internal static class EtcdDirectory
 {
+    /// <summary>The name of the file that keeps etcd out. Backup scripts for etcd copy <c>member</c>, not this.</summary>
+    public const string GuardName = "proxy";
+
     /// <exception cref="UsageException">The directory has the data of etcd.</exception>
     public static void RequireNoDataOfEtcd(string directory)
     {
@@ -25,6 +28,21 @@ internal static class EtcdDirectory
             return;
         var hasOwnData = File.Exists(Path.Combine(directory, LayoutFile.Name)) || DataPaths.HasSegments(directory);
         throw new UsageException(hasOwnData ? AdviceForBoth(directory, ofEtcd) : AdviceForMove(directory));
+    }
+
+    /// <summary>Makes etcd refuse a directory that has data. It exits if it cannot open its proxy's directory.</summary>
+    public static void KeepEtcdOut(string directory)
+    {
+        var guard = Path.Combine(directory, GuardName);
+        try
+        {
+            if (!Path.Exists(guard))
+                PrivateFiles.Replace(guard, "This directory has the data of RaftKv. This file keeps etcd out of it.\n");
+        }
+        catch (IOException failure) when (DiskFullException.IsCauseOf(failure))
+        {
+            // A member on a full disk must still start. Its next start tries again.
+        }
     }
 
     private static string[] AdviceForBoth(string directory, string[] ofEtcd) =>

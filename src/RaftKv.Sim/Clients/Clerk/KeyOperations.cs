@@ -196,7 +196,11 @@ internal static class KeyOperations
     }
 
     private static bool IsPageOf(ScanPage page, KvResult result) =>
-        page == new ScanPage(result.Page!.Items, result.Page.Next, result.Revision) { Count = result.Page.Count };
+        page == new ScanPage(result.Page!.Items, result.Page.Next, result.Revision)
+        {
+            Count = result.Page.Count,
+            ShardRevisions = result.Page.ShardRevisions,
+        };
 
     private static string? TextOf(ReadOnlyMemory<byte>? value) =>
         value is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;

@@ -71,12 +71,14 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
                 cluster.Start([program]);
         }
 
-        // No message of the deleted group may reach a new one with the same number.
-        if (deletes)
-            Array.ForEach([.. cluster.Programs.SelectMany(each => each.Host.Connections)], each => each.Break());
         RequireWrites(cluster.Programs, cluster.Groups.Skip(1), "without the first group");
         if (deletes)
+        {
+            // Only a restart frees the group's number.
+            cluster.Start(cluster.Programs);
             cluster.Checks.Forget(cluster.Programs[0].Directory, GroupId.First);
+        }
+
         foreach (var program in cluster.Programs.Where(each => !each.Groups.Contains(GroupId.First)))
         {
             program.Inits = deletes;

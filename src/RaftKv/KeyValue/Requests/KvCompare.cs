@@ -9,11 +9,17 @@ namespace RaftKv.KeyValue;
 /// <param name="Key">The key; empty if there is a <see cref="Range"/>.</param>
 /// <param name="Expected">
 /// The operand for <see cref="KvTarget.Value"/>; <see langword="null"/>: the key must be absent. An absent key has no
-/// value, so every comparison of its value with another one fails. Beware of an array that may be null: C# turns it
-/// into an empty value. Write <c>bytes?.AsMemory()</c>.
+/// value, so every comparison of its value with another one fails.
 /// </param>
 public sealed record KvCompare(KvKey Key, ReadOnlyMemory<byte>? Expected)
 {
+    /// <summary>Compares a key's value with an array; <see langword="null"/>: the key must be absent.</summary>
+    [OverloadResolutionPriority(1)]
+    public KvCompare(KvKey key, IReadOnlyList<byte>? expected)
+        : this(key, OptionalBytes.Of(expected))
+    {
+    }
+
     /// <summary>Compares a key's value with text, as UTF-8; <see langword="null"/>: the key must be absent.</summary>
     [OverloadResolutionPriority(-1)]
     public KvCompare(KvKey key, string? expected)

@@ -28,6 +28,9 @@ public sealed record KvScan
     /// <summary>Whether to count the keys and return none of them.</summary>
     public bool CountOnly { get; init; }
 
+    /// <summary>For a range over all shards: the revision at which to read each. It is not sent.</summary>
+    internal IReadOnlyList<long>? ShardRevisions { get; init; }
+
     /// <summary>Whether the reader needs no values. It is not sent, so a result may have them anyway.</summary>
     internal bool KeysOnly { get; init; }
 
@@ -114,6 +117,9 @@ public sealed record KvPage(IReadOnlyList<KvItem> Items, KvKey? Next)
 {
     /// <summary>The number of keys in the whole range, whatever the limit is.</summary>
     public long Count { get; init; }
+
+    /// <summary>For a range over all shards: the revision of each.</summary>
+    internal IReadOnlyList<long>? ShardRevisions { get; init; }
 
     /// <summary>The keys from <see cref="Next"/> on, if the request has <see cref="KvRequest.Views"/>.</summary>
     internal KvView? Rest { get; init; }
