@@ -5,7 +5,7 @@ namespace RaftKv.Linearizability;
 /// <see cref="Verdict.Unknown"/>. With a limit on steps, a history gets the same verdict on every run; with a limit on
 /// time it may not.
 /// </summary>
-public readonly partial record struct Budget
+public readonly record struct Budget
 {
     /// <summary>The maximum number of steps. One step tries one operation in one state.</summary>
     public long? Steps { get; init; }

@@ -1,7 +1,7 @@
 namespace RaftKv.Linearizability;
 
 /// <summary>The result of a check.</summary>
-public sealed partial record CheckResult
+public sealed record CheckResult
 {
     internal CheckResult(Verdict verdict, long? provedUntil, long steps) =>
         (Verdict, ProvedUntil, Steps) = (verdict, provedUntil, steps);

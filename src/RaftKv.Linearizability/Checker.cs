@@ -8,7 +8,7 @@ using RaftKv.Linearizability.Values;
 namespace RaftKv.Linearizability;
 
 /// <summary>Decides whether a history of concurrent operations is linearizable.</summary>
-public static partial class Checker
+public static class Checker
 {
     // Most parts are decided within this many steps. Short first turns keep a hard part from hiding an easy illegal
     // one.

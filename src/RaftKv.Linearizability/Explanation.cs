@@ -1,7 +1,7 @@
 namespace RaftKv.Linearizability;
 
 /// <summary>Explains why a history is illegal. Operations are indexes into the history.</summary>
-public sealed partial record Explanation
+public sealed record Explanation
 {
     /// <summary>A core with more operations is too long to read.</summary>
     internal const int ListedMax = 8;

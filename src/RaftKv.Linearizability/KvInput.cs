@@ -4,7 +4,7 @@ using RaftKv.Linearizability.Models;
 namespace RaftKv.Linearizability;
 
 /// <summary>A request to a key-value store. A value of null means that the key is absent.</summary>
-public readonly partial record struct KvInput
+public readonly record struct KvInput
 {
     /// <summary>Creates a request from its fields.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

@@ -8,7 +8,7 @@ namespace RaftKv.Linearizability;
 /// A key-value store. Each key is checked separately, unless a scan or a transaction touches it together with others.
 /// </summary>
 /// <param name="initial">The initial value of every key; null: absent. A history with scans needs null.</param>
-public sealed partial class KvModel(string? initial = null)
+public sealed class KvModel(string? initial = null)
     : IModel<KvModelState, KvInput, KvOutput>, IKeyedModel<KvModelState, KvInput, KvOutput>
 {
     /// <inheritdoc/>

@@ -5,7 +5,7 @@ using RaftKv.Linearizability.Models;
 namespace RaftKv.Linearizability;
 
 /// <summary>A history that was read from a file. Every workload is checked as keys of a store.</summary>
-public sealed partial class RecordedHistory
+public sealed class RecordedHistory
 {
     private IReadOnlyList<string> _warnings = [];
 

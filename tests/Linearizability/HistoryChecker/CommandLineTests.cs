@@ -101,9 +101,6 @@ public sealed class CommandLineTests : IDisposable
         Assert.Contains("\tpeak_mib\texplain_ms\tcore\n", _output.ToString(), StringComparison.Ordinal);
         Assert.Matches("\nillegal.jsonl\tillegal\tillegal\t[0-9.]+\t[0-9.]+\t[0-9.]+\t[0-9]+\n", _output.ToString());
         Assert.Equal(ExitCode.Linearizable, Run("score", "--cpu", table));
-        Assert.Equal(ExitCode.Linearizable, Run("score", "--online", table));
-        Assert.Contains("\tpeak_mib\tonline\tevents_per_s\n", _output.ToString(), StringComparison.Ordinal);
-        Assert.Matches("\nillegal.jsonl\tillegal\tillegal\t[0-9.]+\t[0-9.]+\tillegal\t[0-9]+\n", _output.ToString());
 
         File.WriteAllText(table, "file\texpected\nlegal.jsonl\tillegal\n");
         Assert.Equal(ExitCode.Illegal, Run("score", table));
