@@ -47,7 +47,7 @@ public static class Checker
 
     /// <summary>
     /// Explains why a history is illegal: with the first answer that no order explains, and with the operations that
-    /// contradict each other whatever the others did.
+    /// contradict each other.
     /// </summary>
     /// <param name="model">The sequential specification.</param>
     /// <param name="history">The operations, in any order.</param>
@@ -140,12 +140,17 @@ public static class Checker
         if (guard is not null)
             refuted ??= new Refutation();
         var verdict = Decide(model, history, meter, orders, proved, refuted, guard);
-        if (verdict == Verdict.Illegal && guard is { HasMissedSteps: true })
-        {
-            var part = Array.ConvertAll(refuted!.Part.Source, index => history[index]);
+        if (verdict != Verdict.Illegal || guard is null)
+            return verdict;
+        var part = Array.ConvertAll(refuted!.Part.Source, index => history[index]);
+        if (guard.HasMissedSteps)
             Decide(model, part, meter.Share(GuardedSteps), guard: StateGuard.For<TState>(model, StateGuard.HighEffort));
-        }
 
+        // The search has tried each read in few states, and so may have missed one in which it writes.
+        var distrust = StateGuard.For<TState>(model, effort: 0, trustsReadOnly: false);
+        if (Array.Exists(part, one => model.IsReadOnly(one.Input, one.Outcome))
+            && Decide(model, part, meter.Share(GuardedSteps), guard: distrust) == Verdict.Linearizable)
+            throw StateGuard.ReadOnlyRefusal(operation: null);
         return verdict;
     }
 

@@ -11,8 +11,9 @@ public sealed record Explanation
 
     /// <summary>
     /// The core: operations that contradict each other, in the order of their calls. They do so even if all other reads
-    /// are ignored, and every other write takes effect once between its call and its return, or never. A core is large
-    /// if the state depends on many earlier operations, as a sum does.
+    /// are ignored, and every other write takes effect once between its call and its return, or never. An operation
+    /// whose answer says that it changed nothing counts as a read, so a false refusal can be outside the core. A core
+    /// is large if the state depends on many earlier operations, as a sum does.
     /// </summary>
     public IReadOnlyList<int> Core { get; init; }
 

@@ -15,6 +15,15 @@ public sealed record HistoryOptions
     /// </summary>
     public string? Initial { get; init; }
 
+    /// <summary>
+    /// What a read of nil means for registers and counters. True: nothing, so it is left out, as in Knossos. That hides
+    /// a lost write. False or null: nobody had written a value.
+    /// </summary>
+    public bool? IgnoresNilReads { get; init; }
+
+    /// <summary>Whether reads of nil are left out in the notations of Knossos, unless the user has chosen.</summary>
+    internal bool FollowsKnossos { get; init; }
+
     /// <summary>Whether the registers of Knossos start as 0 if no initial value is given.</summary>
     internal bool StartsAsZero { get; init; }
 }

@@ -9,7 +9,9 @@ namespace RaftKv.Linearizability;
 /// </summary>
 public static class HistoryReader
 {
-    /// <summary>Reads a history. A single register starts as 0, as in the test data of Knossos.</summary>
+    /// <summary>
+    /// Reads a history. A single register starts as 0, as in the test data of Knossos, unless a read returns nil.
+    /// </summary>
     /// <param name="content">The content of the file; stays open.</param>
     /// <param name="file">The name of the file, for messages.</param>
     /// <exception cref="MalformedHistoryException">

@@ -53,8 +53,11 @@ public sealed class RecordedHistory
     /// <summary>Whether reads of nil say nothing.</summary>
     internal bool IgnoresNil { get; init; }
 
-    /// <summary>The reads of nil that were left out, as reads of a key that nobody wrote.</summary>
-    internal IReadOnlyList<Operation<KvInput, KvOutput>> NilReads { get; init; } = [];
+    /// <summary>The other reading, if the file has reads of nil and nobody has said what they mean.</summary>
+    internal RecordedHistory? WithoutNilReads { get; init; }
+
+    /// <summary>Why every system would pass with this history; null if there is something to judge.</summary>
+    internal string? Lack { get; private set; }
 
     /// <summary>The line of each operation's call; empty if the file has times of its own.</summary>
     internal IReadOnlyList<int> Lines { get; init; } = [];
@@ -73,14 +76,14 @@ public sealed class RecordedHistory
     /// <summary>Adds a warning if every system would pass with this history.</summary>
     internal RecordedHistory WarnIfVacuous()
     {
-        var missing = Operations.Count == 0 ? (HasClientEvents ? "no operation to check" : "no event of a client")
+        Lack = Operations.Count == 0 ? (HasClientEvents ? "no operation to check" : "no event of a client")
             : !Operations.Any(one => one.Outcome.IsKnown) ? "no completed operation"
             : Kind is not (Workloads.Kv or Workloads.Versioned)
                 && !Operations.Any(one => one.Outcome.IsKnown && Reads(one.Input))
                 ? "no completed read"
                 : null;
-        if (missing is not null)
-            _warnings = [.. _warnings, $"the history has {missing}, so the verdict says nothing"];
+        if (Lack is not null)
+            _warnings = [.. _warnings, $"the history has {Lack}, so the verdict says nothing"];
         return this;
     }
 

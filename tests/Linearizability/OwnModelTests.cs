@@ -137,6 +137,84 @@ public sealed class OwnModelTests
         Assert.Throws<ArgumentException>(() => Checker.Check(model, history));
     }
 
+    /// <summary>A search takes a read at once where it is possible, and may leave out one without an answer.</summary>
+    [Theory]
+    [InlineData("takes effect")]
+    [InlineData("has no answer")]
+    [InlineData("changes nothing at first")]
+    public void A_write_that_the_model_calls_read_only_is_refused(string write)
+    {
+        // The input -1 clears the sum.
+        Operation<int, int>[] history = write switch
+        {
+            "takes effect" => [new(1, 5, 0, 0, 1), new(1, -1, 0, 2, 3), new(1, 0, 5, 4, 5)],
+            "has no answer" => [new(1, 5, 0, 0, 1), new(2, -1, 2), new(1, 0, 0, 4, 5)],
+            _ => [new(2, -1, 0, 0, 3), new(1, 5, 0, 1, 2), new(1, 0, 0, 4, 5)],
+        };
+
+        Refuses(0, state => state, sum => sum);
+        Refuses<int[]>([0], state => state[0], sum => [sum]);
+        // States without an equality show the mistake only by another verdict.
+        if (write == "changes nothing at first")
+            Refuses(new Sums([0]), state => state.All[0], sum => new([sum]));
+
+        void Refuses<TState>(TState zero, Func<TState, int> read, Func<int, TState> of)
+        {
+            var model = new Model<TState>(
+                zero,
+                (state, input, outcome, out next) =>
+                {
+                    next = of(input < 0 ? 0 : read(state) + input);
+                    return input != 0 || !outcome.IsKnown || outcome.Value == read(state);
+                },
+                isReadOnly: input => input <= 0);
+            var refusal = Assert.Throws<ArgumentException>(() => Checker.Check(model, history));
+            Assert.Contains("IsReadOnly", refusal.Message);
+            Assert.Throws<ArgumentException>(() => Checker.Explain(model, history));
+        }
+    }
+
+    [Theory]
+    [InlineData(5, Verdict.Linearizable)]
+    [InlineData(4, Verdict.Illegal)]
+    public void A_read_may_copy_its_state(int answer, Verdict expected)
+    {
+        Operation<int, int>[] history = [new(1, 5, 0, 0, 1), new(2, 0, 2), new(1, 0, answer, 4, 5)];
+
+        Assert.Equal(expected, Check<int[]>([0], state => state[0], sum => [sum]));
+        Assert.Equal(expected, Check(new Sums([0]), state => state.All[0], sum => new([sum])));
+        Assert.Equal(expected, Check(new Cached(0), state => state.Sum, sum => new(sum)));
+
+        Verdict Check<TState>(TState zero, Func<TState, int> read, Func<int, TState> of) => Checker.Check(
+            new Model<TState>(
+                zero,
+                (state, input, outcome, out next) =>
+                {
+                    next = of(read(state) + input);
+                    return input > 0 || !outcome.IsKnown || outcome.Value == read(state);
+                },
+                isReadOnly: input => input == 0),
+            history).Verdict;
+    }
+
+    /// <summary>A refusal counts as a read, so the core does not hold whatever that operation has returned.</summary>
+    [Fact]
+    public void An_explanation_does_not_clear_the_operations_outside_its_core()
+    {
+        Assert.Null(Explain(KvOutput.Done));
+        var explanation = Explain(KvOutput.Mismatch)!;
+        Assert.DoesNotContain(1, explanation.Core);
+        Assert.DoesNotContain("whatever", explanation.Sentence);
+
+        static Explanation? Explain(KvOutput release) => Checker.Explain(
+            LockModel.Exclusive,
+            [
+                new(1, LockModel.Acquire(), KvOutput.Done, 0, 10),
+                new(2, LockModel.Release(), release, 5, 15),
+                new(3, LockModel.Acquire(), KvOutput.Done, 20, 30),
+            ]);
+    }
+
     [Fact]
     public void An_immutable_state_may_fill_a_field_when_it_is_first_needed() =>
         Assert.Equal(Verdict.Illegal, CheckSum(new Cached(0), state => state.Sum, sum => new(sum), rounds: 2));
@@ -251,9 +329,12 @@ public sealed class OwnModelTests
         return Checker.Check(model, [.. adds, new(0, 0, -1, 1000, 1001)], _budget);
     }
 
-    private sealed class Model<TState>(TState initial, Rule<TState> rule) : IModel<TState, int, int>
+    private sealed class Model<TState>(TState initial, Rule<TState> rule, Predicate<int>? isReadOnly = null)
+        : IModel<TState, int, int>
     {
         public TState Initial => initial;
+
+        public bool IsReadOnly(int input, Outcome<int> outcome) => isReadOnly?.Invoke(input) == true;
 
         public bool Step(TState state, int input, Outcome<int> outcome, out TState next) =>
             rule(state, input, outcome, out next);

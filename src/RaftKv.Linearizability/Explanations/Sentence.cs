@@ -25,7 +25,7 @@ internal sealed class Sentence<TState, TInput, TOutput>(
             return (wrongValue + remarks, false);
         var text = core is [var alone]
             ? $"{Phrase(alone)}, but no operation makes this result possible"
-            : $"these {core.Length} operations contradict each other, whatever the others returned: {List(core)}";
+            : $"these {core.Length} operations contradict each other: {List(core)}";
         return (text + remarks + AfterCore(finding), true);
     }
 

@@ -49,7 +49,7 @@ internal sealed class EventLog(LineReader lines)
         _ => null,
     };
 
-    public void LeaveOut(string reason, int events = 1) => LeftOut[reason] = LeftOut.GetValueOrDefault(reason) + events;
+    public void LeaveOut(string reason) => LeftOut[reason] = LeftOut.GetValueOrDefault(reason) + 1;
 
     /// <summary>Adds an event that is a map.</summary>
     public void Add(Datum map, int line)

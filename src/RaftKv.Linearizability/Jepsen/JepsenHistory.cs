@@ -20,9 +20,10 @@ internal sealed class JepsenHistory
     private readonly bool _ignoresNil;
     private readonly Translator _translator;
     private readonly List<Operation<KvInput, KvOutput>> _operations;
-    private readonly List<Operation<KvInput, KvOutput>> _nilReads = [];
     private readonly List<Operation<KvInput, KvOutput>> _failed = [];
     private readonly List<int> _callLines = [];
+    private readonly OrderedDictionary<string, int> _leftOut;
+    private bool _hasLeftOutNil;
 
     private JepsenHistory(LineReader lines, EventLog log, HistoryOptions options)
     {
@@ -32,11 +33,14 @@ internal sealed class JepsenHistory
             ? (options.Model ?? Workloads.Register, false)
             : Workloads.Find(all, options.Model, lines);
         _hasKeys = all.Exists(one => one.Key is not null);
+        _leftOut = new(log.LeftOut);
         _ignoresNil = _model switch
         {
-            Workloads.Register => !_hasPairs && !log.IsLog,
-            Workloads.MultiRegister => !Workloads.Steps(all, _hasPairs).Any(step => step is [{ Name: "r" or "w" }, ..]),
-            _ => _model is Workloads.Counter or Workloads.Versioned,
+            Workloads.Register => options.IgnoresNilReads ?? (!_hasPairs && !log.IsLog),
+            Workloads.MultiRegister => options.IgnoresNilReads
+                ?? !Workloads.Steps(all, _hasPairs).Any(step => step is [{ Name: "r" or "w" }, ..]),
+            Workloads.Counter or Workloads.Versioned => options.IgnoresNilReads ?? true,
+            _ => false,
         };
         _initial = Initial(options);
         _translator = new(_model, _hasPairs, _ignoresNil, all.Exists(one => one.Function == "append"))
@@ -49,8 +53,15 @@ internal sealed class JepsenHistory
     private bool HasInitial =>
         _model is not (Workloads.Lists or Workloads.Set or Workloads.Mutex) && !Workloads.IsQueue(_model);
 
-    public static RecordedHistory Read(LineReader lines, EventLog log, HistoryOptions options) =>
-        new JepsenHistory(lines, log, options).Read();
+    public static RecordedHistory Read(LineReader lines, EventLog log, HistoryOptions options)
+    {
+        var reader = new JepsenHistory(lines, log, options);
+        var history = reader.Read();
+        var hasIgnoredNil = reader._hasLeftOutNil || reader._translator.IgnoredSteps > 0;
+        return !hasIgnoredNil || options is { IgnoresNilReads: true } or { FollowsKnossos: true }
+            ? history
+            : new JepsenHistory(lines, log, options with { IgnoresNilReads = false }).Read(withoutNilReads: history);
+    }
 
     private string? Initial(HistoryOptions options)
     {
@@ -88,7 +99,7 @@ internal sealed class JepsenHistory
             || all.Exists(one => one is { Function: "get", Answer: { Kind: DatumKind.String, Text: "" } });
     }
 
-    private RecordedHistory Read()
+    private RecordedHistory Read(RecordedHistory? withoutNilReads = null)
     {
         var (clients, names) = _log.Clients();
         foreach (ref readonly var one in CollectionsMarshal.AsSpan(_log.Exchanges))
@@ -116,7 +127,7 @@ internal sealed class JepsenHistory
             Title = isIndependent ? $"independent {_model}" : _model,
             HasInitial = HasInitial,
             IgnoresNil = _ignoresNil,
-            NilReads = _nilReads,
+            WithoutNilReads = withoutNilReads,
             Lines = _callLines,
             HasClientEvents = _log.Exchanges.Count > 0,
             LeftOut = LeftOut(),
@@ -136,17 +147,19 @@ internal sealed class JepsenHistory
             if (one.Answer != one.Asked && _translator.Request(one, one.Answer) != request)
                 throw new FormatException($"the :ok completes a different operation than the call on line {one.Line}");
             var answer = _translator.Answer(one, request);
-            var isNil = request.Kind == KvKind.Get && _ignoresNil
+            var isNil = request.Kind == KvKind.Get
                 && (answer == KvOutput.Read(null) || answer == VersionedRegister.Answer(null, null));
-            if (isNil)
+            if (isNil && _ignoresNil)
             {
-                _log.LeaveOut("of reads of nil, which Knossos accepts in every state", events: 2);
-                answer = _model == Workloads.Counter ? KvOutput.Read(_initial)
-                    : _model == Workloads.Versioned ? VersionedRegister.Answer("0", null)
-                    : answer;
+                LeaveOut("of reads of nil, which Knossos accepts in every state");
+                _hasLeftOutNil = true;
+                return;
             }
 
-            (isNil ? _nilReads : _operations).Add(new(client, request, answer, one.Call, one.Return));
+            answer = isNil && _model == Workloads.Counter ? KvOutput.Read(_initial)
+                : isNil && _model == Workloads.Versioned ? VersionedRegister.Answer("0", null)
+                : answer;
+            _operations.Add(new(client, request, answer, one.Call, one.Return));
         }
         else if (_log.IsLog && _model == Workloads.Register && !_hasPairs
             && one is { Function: "cas", HasError: false })
@@ -156,15 +169,17 @@ internal sealed class JepsenHistory
         }
         else
         {
-            _log.LeaveOut("of operations that failed", events: 2);
+            LeaveOut("of operations that failed");
             _failed.Add(new(client, request, one.Call));
         }
     }
 
-    private string? LeftOut() => _log.LeftOut.Count == 0
+    private void LeaveOut(string reason) => _leftOut[reason] = _leftOut.GetValueOrDefault(reason) + 2;
+
+    private string? LeftOut() => _leftOut.Count == 0
         ? null
-        : $"left out {_log.LeftOut.Values.Sum()} of the events: "
-            + string.Join(", ", _log.LeftOut.Select(reason => $"{reason.Value} {reason.Key}"));
+        : $"left out {_leftOut.Values.Sum()} of the events: "
+            + string.Join(", ", _leftOut.Select(reason => $"{reason.Value} {reason.Key}"));
 
     private IEnumerable<string> Warnings()
     {

@@ -3,8 +3,8 @@ using System.Runtime.CompilerServices;
 namespace RaftKv.Linearizability.Search;
 
 /// <summary>
-/// Watches the states of a user's model for two natural mistakes: a step that changes its state in place, and states
-/// without an equality. It only repeats steps that the search takes itself, so a correct model meets nothing new.
+/// Watches the states of a user's model for three natural mistakes: a step that changes its state in place, a write
+/// that is called read-only, and states without an equality. It only repeats steps that the search takes itself.
 /// </summary>
 /// <param name="model">The model.</param>
 /// <param name="effort">Bounds the work: each watched step costs its state's slots, and a few more.</param>
@@ -29,6 +29,9 @@ internal sealed class StateGuard(object model, long effort)
     /// <summary>Whether searches must compare states by their elements. Running ones must begin again.</summary>
     public bool NeedsElements { get; set; }
 
+    /// <summary>Whether the search may take the short cuts that the model's <c>IsReadOnly</c> allows.</summary>
+    public bool TrustsReadOnly { get; private init; } = true;
+
     /// <summary>The likely reason why a search comes to no end; null if the states have an equality.</summary>
     public string? Advice => _withoutEquality is not { } type ? null
         : $"Equal states of the type {type.Name.Split('`')[0]} are not Equal. So the checker never notices that two "
@@ -36,12 +39,20 @@ internal sealed class StateGuard(object model, long effort)
             + "hashes their contents, for example from EqualityComparer<T>.Create. A record compares its collections "
             + "only by reference.";
 
-    /// <summary>A guard; null for a built-in model, and for states that cannot change and have an equality.</summary>
-    public static StateGuard? For<TState>(object model, long effort) =>
-        RuntimeHelpers.IsReferenceOrContainsReferences<TState>() && typeof(TState) != typeof(string)
-        && model.GetType().Assembly != typeof(StateGuard).Assembly
-            ? new StateGuard(model, effort) { _mayChange = !ImmutableTypes.Contain(typeof(TState)) }
-            : null;
+    /// <summary>A guard; null for a built-in model.</summary>
+    public static StateGuard? For<TState>(object model, long effort, bool trustsReadOnly = true) =>
+        model.GetType().Assembly == typeof(StateGuard).Assembly ? null : new StateGuard(model, effort)
+        {
+            _mayChange = RuntimeHelpers.IsReferenceOrContainsReferences<TState>()
+                && !ImmutableTypes.Contain(typeof(TState)),
+            TrustsReadOnly = trustsReadOnly,
+        };
+
+    /// <param name="operation">The operation; null if the states cannot be compared to find it.</param>
+    public static ArgumentException ReadOnlyRefusal(string? operation) => new(
+        $"The model's IsReadOnly is true for {(operation is null ? "an operation" : $"'{operation}'")}, but its Step "
+        + "leads to another state. The checker would skip that change, so its verdict would be wrong. Return true only "
+        + "if the operation leaves every state as it is. An operation of unknown outcome may have taken effect.");
 
     public static ArgumentException Refusal(string operation) => new(
         $"The model's Step changes the state that it is given, here for '{operation}'. The checker tries many "

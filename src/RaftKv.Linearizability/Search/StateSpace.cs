@@ -230,7 +230,8 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
         _meter?.Reserve(-(long)StepBytes * capacity);
     }
 
-    public override bool IsReadOnly(int operationClass) => _traits[operationClass].IsReadOnly;
+    public override bool IsReadOnly(int operationClass) =>
+        _traits[operationClass].IsReadOnly && _guard is not { TrustsReadOnly: false };
 
     public override bool IsAlwaysPossible(int operationClass) => _traits[operationClass].IsAlwaysPossible;
 
@@ -250,6 +251,8 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
             return Impossible;
         var known = _states.Count;
         var next = NumberOf(after, allocated);
+        if (next != state && _guard is not null && _traits[operationClass].IsReadOnly)
+            RequireSame(_states[state], operationClass, after);
         if (next == known && known >= _statesOfNextTest)
             TestEquality(state, operationClass, after);
         if (_traits[operationClass].HasOnly)
@@ -271,6 +274,21 @@ internal sealed class StateSpace<TState, TInput, TOutput> : StateSpace
             _guard.StopWatching();
         else if (!(isCache && isRepeatable && _guard.AreFirstChanges(between)))
             throw StateGuard.Refusal(_model.Describe(input, outcome));
+    }
+
+    /// <summary>
+    /// Refuses a read that has led to another state. It may return a copy that is not equal to anything, so a
+    /// difference counts only if a second step gives an equal state.
+    /// </summary>
+    private void RequireSame(TState state, int operationClass, TState after)
+    {
+        var (input, outcome) = _classes[operationClass];
+        var isDefault = ReferenceEquals(_model.States, EqualityComparer<TState>.Default);
+        var equality = isDefault ? StateEquality.ByElements<TState>() : _equality;
+        if (!_equality.Equals(state, after) && !equality.Equals(state, after)
+            && _model.Step(state, input, outcome, out var again)
+            && (_equality.Equals(after, again) || equality.Equals(after, again)))
+            throw StateGuard.ReadOnlyRefusal(_model.Describe(input, outcome));
     }
 
     /// <summary>

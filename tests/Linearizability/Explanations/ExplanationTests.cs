@@ -107,7 +107,7 @@ public sealed class ExplanationTests
         Assert.Equal([400, 401], explanation.Core);
         Assert.True(EvidenceVerifier.CheckCore(new LatchModel(), history, explanation.Core));
         Assert.Equal(
-            "these 2 operations contradict each other, whatever the others returned: "
+            "these 2 operations contradict each other: "
             + "client 4 acquired the mutex between 4,100 and 4,110; "
             + "client 5 acquired the mutex between 4,120 and 4,130. "
             + "The first answer that no order explains is that of client 5 at 4,130; "

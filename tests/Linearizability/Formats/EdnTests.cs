@@ -47,7 +47,7 @@ public sealed class EdnTests
     [Theory]
     [InlineData("2", "2", Verdict.Linearizable)]
     [InlineData("2", "0", Verdict.Illegal)]
-    [InlineData("nil", "2", Verdict.Linearizable)]
+    [InlineData("nil", "2", Verdict.Illegal)]
     public void A_transaction_is_atomic(string x, string y, Verdict expected) =>
         Assert.Equal(expected, HistoryText.Check($$"""
             [{:process 1, :type :invoke, :f :txn, :value [[:write :x 2] [:write :y 2]]}
@@ -173,7 +173,7 @@ public sealed class EdnTests
     [Theory]
     [InlineData(":r", ":w", "nil", Verdict.Illegal)]
     [InlineData(":r", ":w", "1", Verdict.Linearizable)]
-    [InlineData(":read", ":write", "nil", Verdict.Linearizable)]
+    [InlineData(":read", ":write", "nil", Verdict.Illegal)]
     public void Nil_in_a_Jepsen_transaction_means_that_nobody_wrote(
         string r, string w, string read, Verdict expected) =>
         Assert.Equal(expected, HistoryText.Check($$"""

@@ -77,7 +77,6 @@ public sealed class MeaningTests
     [InlineData("add 1 | read nil => 1 | read nil => [1]", 6, "must be a whole number")]
     [InlineData("read nil => 1 | transfer 5", 3, "a bank with the operations :read :transfer is not supported")]
     [InlineData("txn [[:append 1 2] [:w 2 3]]", 1, ":w is not supported by the model list-append")]
-    [InlineData("read nil", 1, "no operation is left to check; left out 2 of the events: 2 of reads of nil")]
     public void What_has_no_clear_meaning_is_refused(string operations, int line, string reason)
     {
         var malformed = Assert.Throws<MalformedHistoryException>(() => IsLegal(operations));

@@ -18,7 +18,7 @@ public sealed class JepsenShapeTests : IDisposable
     [InlineData("enqueue 7 | enqueue 8 | dequeue nil => 8", 1, "with --model unordered-queue, the history is lin")]
     [InlineData("enqueue 7 | dequeue nil", 1, "dequeued nothing")]
     [InlineData("enqueue [1 7] | enqueue [2 8] | dequeue [2 nil] => [2 8]", 0, "independent fifo-queue")]
-    [InlineData("enqueue 7", 0, "warning: the history has no completed read")]
+    [InlineData("enqueue 7", 2, "the history has no completed read")]
     [InlineData("enqueue nil", 2, "must not be nil")]
     [InlineData("put 1 :key 0 | delete nil :key 0 | get nil :key 0", 0, "linearizable (kv")]
     [InlineData("put 1 :key 0 | delete nil :key 0 | get nil :key 0 => 1", 1, "stale: client 0 delete 0")]

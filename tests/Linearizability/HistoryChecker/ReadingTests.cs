@@ -27,16 +27,14 @@ public sealed class ReadingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("write 1 | read nil", 0, "if nil means that nobody had written a value, the history is illegal")]
     [InlineData("write [1 1] | read [1 nil]", 1, "Knossos ignores reads of nil")]
-    [InlineData("txn [[:append 1 1]]", 0, "(list-append, 1 operation;")]
-    [InlineData("txn [[:w 1 1]]", 0, "checked as strict serializability")]
+    [InlineData("txn [[:append 1 1] [:r 2 nil]]", 0, "(list-append, 1 operation;")]
+    [InlineData("txn [[:w 1 1] [:r 2 nil]]", 0, "checked as strict serializability")]
     [InlineData("txn [[:r 1 nil]] => [[:r 1 [4]]]", 1, "nobody had added 4")]
     [InlineData("add 1 | add 2 | read nil => #{2}", 1, "the element 1 is missing")]
-    [InlineData("add 1", 0, "warning: the history has no completed read")]
-    [InlineData("write 1 | read nil", 0, "warning: the history has no completed read")]
-    [InlineData("txn [[:append 1 1]]", 0, "warning: the history has no completed read")]
-    [InlineData("txn [[:write 1 1]] | txn [[:write 2 1] [:read 1 nil]]", 0, "note: if nil means that nobody had")]
+    [InlineData("add 1", 2, "the history has no completed read")]
+    [InlineData("write 1", 2, "the history has no completed read")]
+    [InlineData("txn [[:append 1 1]]", 2, "the history has no completed read")]
     [InlineData("acquire nil | acquire nil", 1, "client 0 acquired mutex between 0 and 1; client 0 acquired mutex")]
     [InlineData("release nil", 1, "client 0 released mutex between 0 and 1")]
     [InlineData("acquire nil => false", 0, "ignored fields: value")]
@@ -44,9 +42,51 @@ public sealed class ReadingTests : IDisposable
     [InlineData("write 1 | read nil | write 2 | read nil => 1", 1, "called on lines 5, 7")]
     [InlineData(@"read nil => ""a\n\u001b[2J""", 1, @"read ""a\n\u001b[2J"" from")]
     [InlineData("txn [[:append 1 1] [:r 1 nil]] => [[:append 1 1] [:r 1 #{1}]]", 2, "a vector or a list, not a set")]
-    [InlineData("read nil", 2, "no operation is left to check")]
+    [InlineData("read nil | write 1 | read nil => 1", 0, "(cas-register, 3 operations;")]
     public void Check_says_what_the_verdict_means(string operations, int exitCode, string text) =>
         Says(exitCode, text, "check", Write("a.edn", operations));
+
+    [Theory]
+    [InlineData("write 1 | read nil => 1 | read nil")]
+    [InlineData("add 1 | read nil => 1 | read nil")]
+    [InlineData("write [nil 4] => [1 4] | cas [nil [4 5]] => [2 [4 5]] | read [nil nil]")]
+    [InlineData("txn [[:write 1 1]] | txn [[:read 1 nil]] => [[:read 1 1]] | txn [[:write 2 1] [:read 1 nil]]")]
+    public void A_verdict_that_depends_on_the_meaning_of_nil_needs_the_users_choice(string operations)
+    {
+        var file = Write("a.edn", operations);
+        Says(ExitCode.BadInput, "Choose --nil-reads check or --nil-reads ignore", "check", "--verify", file);
+        Says(ExitCode.BadInput, "\"verdict\":\"unreadable\"", "check", "--json", file);
+        Says(ExitCode.BadInput, "Choose --nil-reads", "explain", file);
+        Says(ExitCode.Illegal, "verified: ", "check", "--verify", "--nil-reads", "check", file);
+        Says(ExitCode.Linearizable, "verified: ", "check", "--verify", "--nil-reads", "ignore", file);
+        var text = HistoryText.Sequence(operations);
+        Assert.Equal(Verdict.Illegal, HistoryText.Check(text));
+        Assert.Equal(Verdict.Illegal, HistoryText.Check(HistoryText.Read(text, new HistoryOptions())).Verdict);
+    }
+
+    [Theory]
+    [InlineData("b.jsonl")]
+    [InlineData("b.edn")]
+    public void A_converted_history_keeps_its_lost_write(string name)
+    {
+        var converted = Path.Combine(_folder, name);
+        Says(ExitCode.Linearizable, "", "convert", Write("a.edn", "write 1 | read nil => 1 | read nil"), converted);
+        Says(ExitCode.Illegal, "stale", "check", converted);
+    }
+
+    [Theory]
+    [InlineData("", "the file is empty")]
+    [InlineData("[]", "no event of a client")]
+    [InlineData("""{"format":"kv-history-1","model":"kv","ops":0}""", "no event of a client")]
+    [InlineData("{:process :nemesis, :type :info, :f :start, :value nil}", "no event of a client")]
+    [InlineData("{:process 0, :type :invoke, :f :read, :value nil}", "no completed operation")]
+    public void A_history_with_nothing_to_judge_gets_no_verdict(string text, string reason)
+    {
+        var file = Path.Combine(_folder, "a.edn");
+        File.WriteAllText(file, text);
+        Says(ExitCode.BadInput, reason, "check", file);
+        Says(ExitCode.BadInput, reason, "explain", file);
+    }
 
     [Theory]
     [InlineData("cas [nil 1]")]
@@ -75,14 +115,14 @@ public sealed class ReadingTests : IDisposable
     [Fact]
     public void The_evidence_may_be_one_operation()
     {
-        Says(ExitCode.Linearizable, "order of 1 operation explains", "check", "--verify", Write("a.edn", "write 1"));
+        Says(ExitCode.Linearizable, "order of 1 operation explains", "check", "--verify", Write("a.edn", "read nil"));
         Says(ExitCode.Illegal, "this operation is impossible", "check", "--verify", Write("b.edn", "read nil => 1"));
     }
 
     [Fact]
     public void An_output_never_replaces_the_history()
     {
-        var file = Write("run/history.edn", "write 1 | read nil");
+        var file = Write("run/history.edn", "write 1 | read nil => 1");
         var (before, run) = (File.ReadAllText(file), Path.GetDirectoryName(file)!);
         Says(ExitCode.BadInput, "is the history itself", "explain", file, "-o", file);
         Says(ExitCode.BadInput, "is the history itself", "convert", run, Path.Combine(run, ".", "history.edn"));
@@ -116,6 +156,9 @@ public sealed class ReadingTests : IDisposable
         File.WriteAllText(table, "file\texpected\na.edn\tlinearizable\n");
         Says(ExitCode.Linearizable, "1 right", "score", table);
         Says(ExitCode.Illegal, "1 wrong", "score", "--initial", "nil", table);
+        Write("a.edn", "write 1 | read nil => 1 | read nil");
+        Says(ExitCode.Linearizable, "1 right", "score", table);
+        Says(ExitCode.Illegal, "1 wrong", "score", "--nil-reads", "check", table);
     }
 
     [Theory]
@@ -135,7 +178,7 @@ public sealed class ReadingTests : IDisposable
     {
         Write("store/etcd/1/history.edn", "write 1 | read nil => 2");
         Write("store/etcd/1/independent/0/history.edn", "enqueue 1");
-        var latest = Path.GetDirectoryName(Write("store/etcd/2/history.edn", "write 1"))!;
+        var latest = Path.GetDirectoryName(Write("store/etcd/2/history.edn", "write 1 | read nil => 1"))!;
         var store = Path.Combine(_folder, "store");
         Says(ExitCode.Illegal, $"{Path.Combine(latest, "history.edn")}: linearizable", "check", store);
         Says(ExitCode.Linearizable, "linearizable", "explain", latest);

@@ -41,20 +41,20 @@ internal static class CheckCommand
         string[] all = [.. files.SelectMany(StoreFolder.Expand)];
         foreach (var (index, file) in all.Index())
         {
-            if (HistoryFile.Open(file, options, printer) is not { } history)
+            if (HistoryFile.Open(file, options, printer) is not { } history
+                || FileCheck.Run(file, history, budget, printer, $"file {index + 1} of {all.Length}") is not { } check)
             {
                 bad++;
                 printer.Json(new() { ["file"] = file, ["verdict"] = "unreadable" });
                 continue;
             }
 
-            var check = new FileCheck(file, history, budget, printer, $"file {index + 1} of {all.Length}");
             printer.Line(Describe(check, printer));
             var explanation = check.Explain();
             if (explanation is not null)
                 printer.Line($"  {Terminal.Escape(explanation.Sentence)}");
             var evidence = verify && check.Verdict != Verdict.Unknown
-                ? Verified(history, check.Linearize(), explanation)
+                ? Verified(check.History, check.Linearize(), explanation)
                 : null;
             if (evidence is not null)
                 printer.Line($"  {evidence}");

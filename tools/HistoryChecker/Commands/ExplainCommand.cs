@@ -36,11 +36,11 @@ internal static class ExplainCommand
     private static int Run(string path, string? page, HistoryOptions options, Budget budget, Printer printer)
     {
         if (StoreFolder.One(path, printer.Error) is not { } file
-            || HistoryFile.Open(file, options, printer) is not { } history
-            || (page is not null && HistoryFile.WouldOverwrite(file, page, printer.Error)))
+            || HistoryFile.Open(file, options, printer) is not { } read
+            || (page is not null && HistoryFile.WouldOverwrite(file, page, printer.Error))
+            || FileCheck.Run(file, read, budget, printer, "file 1 of 1") is not { } check)
             return ExitCode.BadInput;
-        var check = new FileCheck(file, history, budget, printer, "file 1 of 1");
-        var verdict = check.Verdict;
+        var (history, verdict) = (check.History, check.Verdict);
         var explanation = check.Explain();
         printer.Line($"{file}: {printer.Name(verdict)}{HistoryFile.Meaning(history)}");
         if (explanation is not null)

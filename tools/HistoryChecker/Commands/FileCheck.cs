@@ -12,13 +12,7 @@ internal sealed class FileCheck
     private readonly Printer _printer;
     private readonly string _subject;
 
-    /// <summary>Checks a history.</summary>
-    /// <param name="file">The name of its file.</param>
-    /// <param name="history">The history.</param>
-    /// <param name="budget">The limits.</param>
-    /// <param name="printer">Shows the progress and the details.</param>
-    /// <param name="position">The place of the file among all, such as "file 2 of 5".</param>
-    public FileCheck(string file, RecordedHistory history, Budget budget, Printer printer, string position)
+    private FileCheck(string file, RecordedHistory history, Budget budget, Printer printer, string position)
     {
         File = file;
         History = history;
@@ -41,6 +35,29 @@ internal sealed class FileCheck
     public TimeSpan Elapsed { get; }
 
     public Verdict Verdict => Result.Verdict;
+
+    /// <summary>Checks a history. If its verdict depends on the meaning of nil, says so and returns null.</summary>
+    /// <param name="file">The name of its file.</param>
+    /// <param name="history">The history.</param>
+    /// <param name="budget">The limits.</param>
+    /// <param name="printer">Shows the progress and the details.</param>
+    /// <param name="position">The place of the file among all, such as "file 2 of 5".</param>
+    public static FileCheck? Run(string file, RecordedHistory history, Budget budget, Printer printer, string position)
+    {
+        // Fewer reads cannot make a history illegal.
+        var check = new FileCheck(file, history, budget, printer, position);
+        if (check.Verdict == Verdict.Linearizable || history.WithoutNilReads is not { } fewer)
+            return check;
+        var without = new FileCheck(file, fewer, check._rest, printer, position);
+        if (without.Verdict != Verdict.Linearizable)
+            return without;
+        if (check.Verdict == Verdict.Unknown)
+            return check;
+        printer.Error.WriteLine(
+            $"{file}: the history is illegal if a read of nil has found no value, and linearizable if such a read "
+            + "says nothing, as in Knossos. Choose --nil-reads check or --nil-reads ignore");
+        return null;
+    }
 
     /// <summary>Explains an illegal history; null for other verdicts, or if the budget runs out.</summary>
     public Explanation? Explain()

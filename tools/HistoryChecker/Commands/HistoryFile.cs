@@ -19,6 +19,13 @@ internal static class HistoryFile
         try
         {
             var history = Read(path, options, printer, mayBeEmpty);
+            if (!mayBeEmpty && history.Lack is { } lack)
+            {
+                var leftOut = history.LeftOut is { } events ? $"; {events}" : "";
+                error.WriteLine($"{path}: the history has {lack}, so there is nothing to judge{leftOut}");
+                return null;
+            }
+
             foreach (var warning in history.Warnings)
                 error.WriteLine($"{path}: warning: {Terminal.Escape(warning)}");
             return history;

@@ -5,8 +5,8 @@ using RaftKv.Linearizability.Jepsen;
 namespace RaftKv.HistoryChecker.Commands;
 
 /// <summary>The options that say how to read a file: <c>--model cas-register --initial 0</c>.</summary>
-/// <param name="startsAsZero">Whether the registers of Knossos start as 0 by default.</param>
-internal sealed class ModelOptions(bool startsAsZero = false)
+/// <param name="followsKnossos">Whether by default registers start as 0, and reads of nil are left out.</param>
+internal sealed class ModelOptions(bool followsKnossos = false)
 {
     private static readonly string _names = string.Join(", ", Workloads.All);
 
@@ -27,16 +27,29 @@ internal sealed class ModelOptions(bool startsAsZero = false)
     private readonly Option<string?> _initial = new("--initial")
     {
         Description = "initial value of each register or counter; by default "
-            + (startsAsZero ? "0, as in the test data of Knossos" : "nil for registers, 0 for counters"),
+            + (followsKnossos ? "0, as in the test data of Knossos" : "nil for registers, 0 for counters"),
         HelpName = "value",
     };
+
+    private readonly Option<string?> _nilReads = new Option<string?>("--nil-reads")
+    {
+        Description = "check: a read of nil says that nobody wrote the register or counter; ignore: it says nothing"
+            + (followsKnossos ? "; by default as in Knossos" : "; needed only if the verdict depends on it"),
+    }.AcceptOnlyFromAmong("check", "ignore");
 
     public void AddTo(Command command)
     {
         command.Options.Add(_model);
         command.Options.Add(_initial);
+        command.Options.Add(_nilReads);
     }
 
-    public HistoryOptions From(ParseResult result) =>
-        new() { Model = result.GetValue(_model), Initial = result.GetValue(_initial), StartsAsZero = startsAsZero };
+    public HistoryOptions From(ParseResult result) => new()
+    {
+        Model = result.GetValue(_model),
+        Initial = result.GetValue(_initial),
+        IgnoresNilReads = result.GetValue(_nilReads) is { } choice ? choice == "ignore" : null,
+        StartsAsZero = followsKnossos,
+        FollowsKnossos = followsKnossos,
+    };
 }

@@ -17,13 +17,6 @@ internal static class OtherReadings
     public static string? Find(RecordedHistory history, Verdict verdict, Explanation? explanation, Budget budget)
     {
         var operations = history.Operations;
-        if (verdict == Verdict.Linearizable && WithNilReads(history) is { } all)
-        {
-            return Check(history.Model, all) == Verdict.Illegal
-                ? "if nil means that nobody had written a value, the history is illegal"
-                : null;
-        }
-
         if (verdict == Verdict.Illegal && history.Kind == Workloads.FifoQueue)
         {
             var unordered = new KvModel { DataType = new ElementQueue(Workloads.UnorderedQueue) };
@@ -53,24 +46,6 @@ internal static class OtherReadings
 
         Verdict Check(KvModel model, IReadOnlyList<Operation<KvInput, KvOutput>> some) => Checker.Check(
             model, some, budget with { Steps = StepsMax, Time = budget.Time / CandidatesMax }).Verdict;
-    }
-
-    /// <summary>The operations with the reads of nil that the reader ignored; null if it ignored none.</summary>
-    private static List<Operation<KvInput, KvOutput>>? WithNilReads(RecordedHistory history)
-    {
-        if (history is not { Kind: Workloads.MultiRegister, IgnoresNil: true })
-            return history.NilReads.Count > 0 ? [.. history.Operations, .. history.NilReads] : null;
-        var all = history.Operations.Select(one => one.Outcome.IsKnown ? WithNilReads(one) : one).ToList();
-        return all.SequenceEqual(history.Operations) ? null : all;
-    }
-
-    private static Operation<KvInput, KvOutput> WithNilReads(Operation<KvInput, KvOutput> transaction)
-    {
-        var answers = transaction.Input.Transaction!.Then.Zip(
-            transaction.Outcome.Value.Items!,
-            (step, item) => step.Kind == KvKind.Get ? new KvItem(item.Key, KvOutput.Read(item.Output.Value)) : item);
-        var answer = KvOutput.Transacted(succeeded: true, [.. answers]);
-        return new(transaction.Client, transaction.Input, answer, transaction.Call, transaction.Return);
     }
 
     private static IEnumerable<string?> Values(KvOutput answer) =>
