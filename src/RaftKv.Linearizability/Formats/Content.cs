@@ -1,9 +1,8 @@
 using System.IO.Compression;
-using System.Text;
 
 namespace RaftKv.Linearizability.Formats;
 
-/// <summary>The text of a file as UTF-8. It is read once from front to back, so the file may be a pipe.</summary>
+/// <summary>The content of a file. It is read once from front to back, so the file may be a pipe.</summary>
 internal static class Content
 {
     // Histories shrink to a tenth or a fiftieth. Endless repetition shrinks to a thousandth.
@@ -14,22 +13,13 @@ internal static class Content
 
     private delegate int Reader(Span<byte> buffer);
 
-    /// <summary>Decompresses gzip and converts UTF-16. Reading throws <see cref="InvalidDataException"/>.</summary>
+    /// <summary>Decompresses the file if it is gzipped. Reading throws <see cref="InvalidDataException"/>.</summary>
     public static Stream Open(Stream file)
     {
-        var (head, text) = Peek(file);
-        if (head is [0x1F, 0x8B])
-            (head, text) = Peek(Unzip(text));
-        return head is [0xFF, 0xFE] or [0xFE, 0xFF]
-            ? Encoding.CreateTranscodingStream(text, new UnicodeEncoding(head[0] == 0xFE, false, true), Encoding.UTF8)
-            : text;
-    }
-
-    private static (byte[] Head, Stream Whole) Peek(Stream stream)
-    {
         var head = new byte[2];
-        head = head[..stream.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
-        return (head, new ReadOnlyStream(Concat(new MemoryStream(head), stream)));
+        head = head[..file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
+        var whole = new ReadOnlyStream(Concat(new MemoryStream(head), file));
+        return head is [0x1F, 0x8B] ? Unzip(whole) : whole;
     }
 
     private static Reader Concat(Stream first, Stream second) =>
@@ -37,6 +27,7 @@ internal static class Content
 
     // GZipStream accepts a file that was cut between two blocks, and ignores bytes that follow a member. So one more
     // member with a mark follows the file. The mark arrives only if the file consists of whole members (RFC 1952).
+    // The runtime's strict validation is a switch of the whole process, which a library must not set.
     private static ReadOnlyStream Unzip(Stream file)
     {
         var marked = Concat(file, ZippedMark());

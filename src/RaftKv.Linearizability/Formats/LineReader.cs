@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Unicode;
 
 namespace RaftKv.Linearizability.Formats;
 
@@ -9,8 +8,20 @@ internal sealed class LineReader(Stream content, string file)
     public const int LineMax = 1 << 28;
     public const int End = -1;
 
+    private const int ChunkChars = 4096;
+
+    // The decoder puts this in place of invalid bytes. An exception would not tell their line.
+    private const string Invalid = "\uFFFE\u001A";
+
+    private static readonly byte[] _invalid = Encoding.UTF8.GetBytes(Invalid);
+
+    private static readonly Encoding _utf8 =
+        Encoding.GetEncoding("utf-8", EncoderFallback.ReplacementFallback, new DecoderReplacementFallback(Invalid));
+
+    private readonly char[] _chunk = new char[ChunkChars];
+    private readonly Encoder _encoder = Encoding.UTF8.GetEncoder();
     private byte[] _buffer = new byte[16 * 1024];
-    private Stream? _text;
+    private StreamReader? _text;
     private int _at;
     private int _lineEnd;
     private int _nextLine;
@@ -51,11 +62,7 @@ internal sealed class LineReader(Stream content, string file)
             return false;
         Line++;
         _nextLine = Math.Min(_filled, _lineEnd + (_buffer.AsSpan(_lineEnd.._filled).StartsWith("\r\n"u8) ? 2 : 1));
-        if (!Utf8.IsValid(Rest))
-            throw Malformed("not UTF-8");
-        if (Line == 1 && Rest.StartsWith("\uFEFF"u8))
-            Skip(3);
-        return true;
+        return Rest.IndexOf(_invalid) < 0 ? true : throw Malformed("not UTF-8");
     }
 
     public MalformedHistoryException Malformed(string reason, int? line = null) =>
@@ -64,24 +71,22 @@ internal sealed class LineReader(Stream content, string file)
     private void Fill()
     {
         var kept = _buffer.AsSpan(_nextLine.._filled);
-        if (kept.Length == _buffer.Length)
-            Array.Resize(ref _buffer, (int)Math.Min(4L * _buffer.Length, LineMax + 2));
-        else if (_nextLine > 0)
+        var room = Encoding.UTF8.GetMaxByteCount(ChunkChars);
+        if (_nextLine > 0)
             kept.CopyTo(_buffer);
+        if (kept.Length + room > _buffer.Length)
+            Array.Resize(ref _buffer, (int)Math.Min(4L * _buffer.Length, LineMax + 1 + room));
         (_nextLine, _filled) = (0, kept.Length);
         try
         {
-            var read = (_text ??= Content.Open(content)).Read(_buffer.AsSpan(_filled));
-            _filled += read;
+            _text ??= new StreamReader(Content.Open(content), _utf8, bufferSize: 4 * ChunkChars);
+            var read = _text.Read(_chunk);
             _isDrained = read == 0;
+            _filled += _encoder.GetBytes(_chunk.AsSpan(..read), _buffer.AsSpan(_filled), flush: _isDrained);
         }
         catch (InvalidDataException exception)
         {
             throw Malformed(exception.Message, Line + 1);
-        }
-        catch (DecoderFallbackException)
-        {
-            throw Malformed("the file begins as UTF-16, but does not continue so", Line + 1);
         }
     }
 }
