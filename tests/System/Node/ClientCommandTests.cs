@@ -102,7 +102,7 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
     }
 
     [UnixFact]
-    public async Task A_lock_finds_its_program_in_PATH_before_the_current_directory()
+    public async Task A_lock_finds_its_program_in_PATH_and_not_in_the_current_directory()
     {
         using var directory = new TemporaryDirectory();
         const string Prepare = "cd \"$0\" && echo 'exit 7' >job && chmod +x job && cp job true && exec \"$@\"";
@@ -112,7 +112,8 @@ public sealed class ClientCommandTests(LocalNode node) : IClassFixture<LocalNode
         using var inPath = new ProgramProcess(inDirectory, [.. locked, "true"]);
         Assert.Equal(0, await inPath.ExitCodeAsync());
         using var onlyHere = new ProgramProcess(inDirectory, [.. locked, "job"]);
-        Assert.Equal(7, await onlyHere.ExitCodeAsync());
+        await onlyHere.PrintsAsync("No directory of PATH has the program 'job'");
+        Assert.Equal(2, await onlyHere.ExitCodeAsync());
     }
 
     [UnixFact]

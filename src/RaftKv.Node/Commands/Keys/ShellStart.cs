@@ -46,8 +46,8 @@ internal static partial class ShellStart
     {
         if (program.Contains('/', StringComparison.Ordinal))
             return Path.IsPathRooted(program) ? program : Path.Combine(Environment.CurrentDirectory, program);
-        // An empty entry stands for the current directory. Scripts for 0.5.0 may rely on that one, so it comes last.
-        return (Environment.GetEnvironmentVariable("PATH") ?? "/usr/bin:/bin").Split(':').Append("")
+        // An empty entry stands for the current directory.
+        return (Environment.GetEnvironmentVariable("PATH") ?? "/usr/bin:/bin").Split(':')
             .Select(folder => Path.IsPathRooted(folder) ? folder : Path.Combine(Environment.CurrentDirectory, folder))
             .Select(folder => Path.Combine(folder, program))
             .FirstOrDefault(path => File.Exists(path) && Access(path, MayExecute) == 0);
