@@ -63,6 +63,7 @@ internal static partial class SweepReport
     {
         { Failed: > 0 } =>
             $"FAILED: {sweep.Failed} of {Count(sweep.Seeds, "seed")} {Verb(sweep.Failed, "violate")} a property.",
+        { Seeds: 0, Unrun: 0, IsInterrupted: false } => "UNDECIDED: no seed has run.",
         { Undecided: > 0, IsInterrupted: true } =>
             $"UNDECIDED: interrupted; {Count(sweep.Undecided, "seed")} got no verdict, and {sweep.Unrun} did not run.",
         { Undecided: > 0 } =>

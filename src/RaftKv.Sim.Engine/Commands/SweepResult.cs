@@ -20,6 +20,7 @@ internal sealed record SweepResult
     public SeedVerdict Verdict => this switch
     {
         { Failed: > 0 } => SeedVerdict.Failed,
+        { Seeds: 0 } => SeedVerdict.Undecided,
         { Undecided: > 0 } or { Unrun: > 0 } or { IsInterrupted: true } => SeedVerdict.Undecided,
         { NeverTrue.Count: > 0 } or { MissedDeployment: not null } => SeedVerdict.Failed,
         _ => SeedVerdict.Passed,

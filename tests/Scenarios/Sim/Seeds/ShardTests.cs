@@ -55,6 +55,15 @@ public sealed class ShardTests : IDisposable
         Assert.Equal("Cannot merge: shard 0/3 occurs 2 times.", error.ToString().TrimEnd());
     }
 
+    [Fact]
+    public void A_shard_without_a_seed_does_not_pass()
+    {
+        using var output = new StringWriter();
+        Assert.Equal(
+            ExitCode.Undecided, SimCommandLine.Run(["sweep", "--seeds", "1..1", "--shard", "2/4"], output, output));
+        Assert.Contains("UNDECIDED: no seed has run.", output.ToString(), StringComparison.Ordinal);
+    }
+
     private string Run(int shard)
     {
         var file = Path.Combine(_directory, $"{shard}.txt");
