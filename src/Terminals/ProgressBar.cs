@@ -1,19 +1,14 @@
 using System.Diagnostics;
+using Spectre.Console;
 
 namespace RaftKv.Terminals;
 
 /// <summary>
-/// A line that shows the progress of a task, and disappears when it is disposed. It writes nothing unless the output is
+/// A bar that shows the progress of a task, and disappears when it is disposed. It writes nothing unless the output is
 /// interactive. Write no other output while it exists.
 /// </summary>
-/// <remarks>
-/// This is no library's bar, because the simulator's engine shows it. Each dependency of the engine would also decide
-/// the version of that library in the programs that users test.
-/// </remarks>
 internal sealed class ProgressBar : IDisposable
 {
-    private const string ClearRestOfLine = "\e[K";
-    private const int DefaultWidth = 80;
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
 
     private readonly ManualResetEventSlim _ended = new();
@@ -25,7 +20,7 @@ internal sealed class ProgressBar : IDisposable
     {
         if (!Screen.IsInteractive(output))
             return;
-        _thread = new Thread(() => Draw(output, read)) { IsBackground = true };
+        _thread = new Thread(() => Draw(read)) { IsBackground = true };
         _thread.Start();
     }
 
@@ -36,23 +31,25 @@ internal sealed class ProgressBar : IDisposable
         _ended.Dispose();
     }
 
-    private void Draw(TextWriter output, Func<TimeSpan, Progress> read)
+    private void Draw(Func<TimeSpan, Progress> read)
     {
-        var watch = Stopwatch.StartNew();
-        double? lastShare = null;
-        do
-        {
-            var progress = read(watch.Elapsed);
-            // A task that begins again, such as the backup of the next shard, gets a new forecast.
-            if (progress.Share < lastShare)
-                watch.Restart();
-            lastShare = progress.Share;
-            var line = progress.Line(watch.Elapsed);
-            // A line that wraps cannot be overwritten.
-            var room = (Console.WindowWidth > 0 ? Console.WindowWidth : DefaultWidth) - 1;
-            output.Write($"{line[..Math.Min(line.Length, room)]}{ClearRestOfLine}\r");
-        }
-        while (!_ended.Wait(_interval));
-        output.Write(ClearRestOfLine);
+        // The library would print lines that stay if the input is a pipe.
+        var console = AnsiConsole.Create(new AnsiConsoleSettings { Interactive = InteractionSupport.Yes });
+        console.Progress().AutoClear(true).AutoRefresh(false)
+            .Columns(new ProgressBarColumn { Width = 20 }, new ElapsedTimeColumn(), new TaskDescriptionColumn())
+            .Start(bars =>
+            {
+                // Ctrl+C would leave the cursor hidden.
+                console.Cursor.Show();
+                var (bar, watch) = (bars.AddTask("working", maxValue: 1), Stopwatch.StartNew());
+                do
+                {
+                    var (share, text) = read(watch.Elapsed);
+                    (bar.Value, bar.IsIndeterminate) = (share ?? 0, share is null);
+                    bar.Description = Markup.Escape(text);
+                    bars.Refresh();
+                }
+                while (!_ended.Wait(_interval));
+            });
     }
 }

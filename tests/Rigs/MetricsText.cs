@@ -68,6 +68,6 @@ internal sealed partial class MetricsText
     private static partial Regex Type();
 
     [GeneratedRegex(
-        """^([a-z][a-z0-9_]*)((?:\{[A-Za-z_]+="[^"\\]*"(?:,[A-Za-z_]+="[^"\\]*")*\})?) ([0-9.]+(?:E-?[0-9]+)?)$""")]
+        """^([a-z][a-z0-9_]*)((?:\{[A-Za-z_]+="[^"\\]*"(?:,[A-Za-z_]+="[^"\\]*")*\})?) ([0-9.]+(?:e.[0-9]+)?)$""")]
     private static partial Regex Sample();
 }

@@ -1,4 +1,6 @@
 using System.CommandLine;
+using System.CommandLine.Invocation;
+using System.CommandLine.Parsing;
 using RaftKv.Client;
 using RaftKv.Node.Startup;
 using RaftKv.Terminals;
@@ -18,12 +20,12 @@ internal static class NodeCommandLine
     {
         var options = new ClientOptions();
         var root = CreateRoot(options);
-        CommandHelp.Replace(root, NodeExamples.All, NodeExamples.GroupsOf);
+        CommandHelp.Replace(root, NodeExamples.All);
         // A value may begin with @. Do not treat it as a file with more arguments.
         var syntax = new ParserConfiguration { ResponseFileTokenReplacer = null };
         var parsed = EtcdCommand.ParseAsRoot(arguments, syntax)
             ?? root.Parse(EtcdCommand.Shield(CommandHelp.Translate(arguments)), syntax);
-        if (WrongUsage.LacksCommand(parsed))
+        if (parsed.CommandResult.Command.Action is null && parsed.Tokens.All(token => token.Type == TokenType.Command))
         {
             var help = root.Parse([.. arguments, "--help"], syntax);
             await help.InvokeAsync(new InvocationConfiguration { Output = output }, cancellationToken);
@@ -32,7 +34,7 @@ internal static class NodeCommandLine
                 return ExitCode.Usage;
         }
 
-        if (WrongUsage.Describe(parsed).ToArray() is [_, ..] mistakes)
+        if (Mistakes(parsed).ToArray() is [_, ..] mistakes)
             return await RefuseAsync(parsed, mistakes, error);
 
         foreach (var warning in Variables.Warnings())
@@ -56,6 +58,10 @@ internal static class NodeCommandLine
         catch (UsageException exception)
         {
             return await RefuseAsync(parsed, [exception.Message], error);
+        }
+        catch (ArgumentException exception) when (exception.ParamName == "path")
+        {
+            return await RefuseAsync(parsed, [$"Cannot use a path: {exception.Message}"], error);
         }
         catch (KvRejectedException exception) when (parsed.CommandResult.Command is not AdministrationCommand)
         {
@@ -104,11 +110,30 @@ internal static class NodeCommandLine
         };
     }
 
+    /// <summary>One line for each mistake; none if the command can run, or shows the help or the version.</summary>
+    private static IEnumerable<string> Mistakes(ParseResult parsed)
+    {
+        if (parsed.Action is not ParseErrorAction && parsed.Action != parsed.CommandResult.Command.Action)
+            return [];
+        if (StrayFlags.Find(parsed).ToArray() is [_, ..] stray)
+            return [.. stray, "If it is data, put `--` before it, and all options before that."];
+        return parsed.Errors.Count > 0
+            ? parsed.Errors.Select(problem => problem.Message)
+            : parsed.Tokens.Where(token => SettingsText.IsDamaged(token.Value))
+                .Select(token => $"'{token.Value}' is not UTF-8.");
+    }
+
     private static async Task<int> RefuseAsync(ParseResult parsed, IEnumerable<string> problems, TextWriter error)
     {
         foreach (var problem in problems)
             await error.WriteLineAsync(EscapedText.ForConsole(problem));
-        await error.WriteLineAsync(WrongUsage.HowToGetHelp(parsed));
+        await error.WriteLineAsync(string.Join(' ', CommandHelp.Path(parsed.CommandResult.Command)) switch
+        {
+            "" => "Use --help to see the commands and their options.",
+            // `etcd --help` would run the real etcd.
+            "etcd" => "Use `raftkv etcd --help` to see its options.",
+            var path => $"Use `{path} --help` to see its options.",
+        });
         return ExitCode.Usage;
     }
 }

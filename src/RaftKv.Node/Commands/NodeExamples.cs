@@ -1,6 +1,3 @@
-using System.CommandLine;
-using RaftKv.Terminals;
-
 namespace RaftKv.Node.Commands;
 
 /// <summary>The examples in the help. A command shows the first few that use it, so the order matters.</summary>
@@ -51,26 +48,4 @@ internal static class NodeExamples
         raftkv certs pki --host host1 --host host2 --host host3
         raftkv bench --op put --clients 64 --seconds 10
         """;
-
-    /// <summary>Options and commands by topic. Those without one stay under the general heading.</summary>
-    public static IEnumerable<CommandHelp.Group> GroupsOf(Command command) => command.Name switch
-    {
-        "serve" or "init" =>
-        [
-            new("The node and its cluster", "--config --id --member --cluster-id --data-directory --join --shards"),
-            new("Ports", "--listen- --http- --etcd-"),
-            new("TLS", "--ca-file --cert-file --key-file --client-ca-file --allow-plaintext"),
-            new("Raft", "--election- --heartbeat- --pre-vote --check-quorum --lease-reads --clock-"),
-            new("Data and limits", "--store --max- --keep- --compare- --value- --session- --snapshot- --segment-"),
-            new("Logging", "--log-"),
-        ],
-        "client" =>
-        [
-            new("Keys", "get put append delete cas scan txn watch"),
-            new("Leases and locks", "lease lock"),
-            new("The cluster", "status member transfer shards demo"),
-            new("Users and permissions", "user role auth end-tokens"),
-        ],
-        _ => [],
-    };
 }

@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
+using RaftKv.Terminals;
 
 namespace RaftKv.Node.Commands;
 
@@ -15,20 +16,20 @@ internal static partial class StrayFlags
         "command-timeout debug dial-timeout discovery-srv discovery-srv-name hex insecure-discovery "
         + "insecure-skip-tls-verify insecure-transport keepalive-time keepalive-timeout password user write-out";
 
-    /// <summary>The flags in the arguments of a command, without their values, each with advice.</summary>
-    public static IEnumerable<(string Flag, string Advice)> Find(ParseResult parsed, IEnumerable<string> options)
+    /// <summary>One line for each flag in the arguments of a command, without its value, and with advice.</summary>
+    public static IEnumerable<string> Find(ParseResult parsed)
     {
         var command = parsed.CommandResult.Command;
         var data = command.Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).ToArray();
         return from token in parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
                where data.Contains(token, ReferenceEqualityComparer.Instance) && Shape().IsMatch(token.Value)
                let flag = token.Value.Split('=')[0]
-               let advice = Advice(flag, command, options, isKey: ReferenceEquals(token, data[0]))
+               let advice = Advice(flag, command, isKey: ReferenceEquals(token, data[0]))
                where advice.Length > 0
-               select (flag, advice);
+               select $"{flag} is not an option of `{string.Join(' ', CommandHelp.Path(command))}`.{advice}";
     }
 
-    private static string Advice(string flag, Command command, IEnumerable<string> options, bool isKey)
+    private static string Advice(string flag, Command command, bool isKey)
     {
         var name = flag.TrimStart('-');
         if (command.Arguments.FirstOrDefault(each => each.Name.Equals(name, StringComparison.OrdinalIgnoreCase))
@@ -37,8 +38,11 @@ internal static partial class StrayFlags
         // A value may well be the flag of some program.
         return isKey && OfEtcdctl(command.Name) is { } own && $"{own} {OfEveryEtcdctlCommand}".Split(' ').Contains(name)
             ? " It is a flag of etcdctl, which you can use at a node's etcd port."
-            : Spelling.Advice(flag, options);
+            : Spelling.Advice(flag, Options(command).SelectMany(option => option.Aliases.Prepend(option.Name)));
     }
+
+    private static IEnumerable<Option> Options(Command command) =>
+        command.Options.Concat(command.Parents.OfType<Command>().SelectMany(Options).Where(option => option.Recursive));
 
     private static string? OfEtcdctl(string command) => command switch
     {

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.Globalization;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.World;
-using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -33,7 +32,8 @@ internal static class MinimizeCommand
         try
         {
             using var interruption = new Interruption();
-            using var bar = new ProgressBar(output, _ => ProgressOf(minimizer, total));
+            using var progress = new ProgressLines(
+                output, () => $"{minimizer.Smallest.Plan!.Count} of {total} incidents left, {minimizer.Runs} runs");
             minimizer.Run(mustStop: () => interruption.HasOccurred);
         }
         catch (StuckException)
@@ -58,13 +58,5 @@ internal static class MinimizeCommand
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{incident.At,10:F4} s  {incident.What}"));
         output.WriteLine($"Run it again: {schedule.Scenario.Command} replay {argument}");
         return ExitCode.Violation;
-    }
-
-    /// <summary>Nobody knows beforehand how many incidents the failure needs, so there is no forecast.</summary>
-    private static Progress ProgressOf(Minimizer minimizer, int total)
-    {
-        var left = minimizer.Smallest.Plan!.Count;
-        var share = 1 - ((double)left / Math.Max(total, 1));
-        return new(share, $"{left} of {total} incidents left, {minimizer.Runs} runs") { Forecast = Forecast.None };
     }
 }

@@ -2,7 +2,6 @@ using System.CommandLine;
 using System.CommandLine.Parsing;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.World;
-using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -52,7 +51,7 @@ internal static class ReportCommand
             result.AddError($"--output: '{page}' is the name of the schedule beside the page. Use one with .html.");
     }
 
-    /// <summary>Shows a bar while the report of a seed is written.</summary>
-    public static ProgressBar ShowProgress(TextWriter output, ulong seed, TimeSpan limit) =>
-        new(output, elapsed => Progress.OfSearch($"explaining seed {seed}", elapsed, limit));
+    /// <summary>Shows lines while the report of a seed is written.</summary>
+    public static ProgressLines ShowProgress(TextWriter output, ulong seed, TimeSpan limit) =>
+        new(output, () => $"explaining seed {seed}, for at most {limit:c}");
 }

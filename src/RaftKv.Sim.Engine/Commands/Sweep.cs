@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
-using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -114,17 +113,14 @@ internal sealed class Sweep(
     }
 
     /// <summary>How near the sweep is to its last seed, or to its time limit. Any thread may ask.</summary>
-    public Progress ReadProgress()
+    public string ReadProgress()
     {
         lock (_lock)
         {
-            var failures = $"{Failed} failed{FailedSeeds}";
-            double? time = timeLimit == TimeSpan.MaxValue ? null : Wall / timeLimit;
-            if (range.IsEndless)
-                return new(time, $"{SweepReport.Count(Finished, "seed")}, {failures}");
-            var total = _shard.SeedsIn(range);
-            var share = Math.Max(time ?? 0, (double)_ended / Math.Max(total, 1));
-            return new(share, $"{_ended} of {SweepReport.Count(total, "seed")}, {failures}");
+            var seeds = range.IsEndless
+                ? SweepReport.Count(Finished, "seed")
+                : $"{_ended} of {SweepReport.Count(_shard.SeedsIn(range), "seed")}";
+            return $"{seeds}, {Failed} failed{FailedSeeds}";
         }
     }
 

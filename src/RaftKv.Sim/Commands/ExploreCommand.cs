@@ -3,7 +3,6 @@ using System.Globalization;
 using RaftKv.Sim.Reports;
 using RaftKv.Sim.Search;
 using RaftKv.Sim.Seeds;
-using RaftKv.Terminals;
 
 namespace RaftKv.Sim.Commands;
 
@@ -61,7 +60,7 @@ internal static class ExploreCommand
         var exhausted = (Depth: -1, Schedules: 0L);
         var unusualSchedules = 0L;
         using (new Interruption(explorer.Stop))
-        using (new ProgressBar(output, _ => ProgressOf(explorer, steps)))
+        using (new ProgressLines(output, () => ProgressOf(explorer, steps)))
             CoreScenario.Instance.Watchdog.Run("the search", Locate, Explore);
 
         if (exhausted.Depth > 0)
@@ -116,9 +115,9 @@ internal static class ExploreCommand
         return false;
     }
 
-    private static Progress ProgressOf(Explorer explorer, long steps) => new(
-        (double)explorer.Steps / steps,
-        $"{SweepReport.Count(explorer.Schedules, "schedule")}, {SweepReport.Count(explorer.States, "abstract state")}");
+    private static string ProgressOf(Explorer explorer, long steps) =>
+        $"{explorer.Steps} of {steps} steps, {SweepReport.Count(explorer.Schedules, "schedule")}, "
+        + SweepReport.Count(explorer.States, "abstract state");
 
     private static int Conclude(bool isComplete, bool isOutOfSteps, TextWriter output)
     {

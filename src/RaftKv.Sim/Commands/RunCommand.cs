@@ -142,7 +142,7 @@ internal static class RunCommand
 
                 var sweep = new Sweep(
                     WorkerProcess.Factory(options, error.WriteLine, parsed.GetValue(twice)), range,
-                    parsed.GetValue(jobs), TimeSpan.MaxValue, parsed.GetValue(stopAfter));
+                    parsed.GetValue(jobs), TimeSpan.MaxValue, SweepCommand.FailuresOf(parsed, stopAfter));
                 return SweepCommand.Run(
                     sweep, new ProgramScenario(options, ClusterScenario.Instance.Command).ScheduleOf,
                     parsed.GetValue(reports), parsed.GetValue(json), output, replaysFromFiles: true);

@@ -28,22 +28,12 @@ internal static class SimCommandLine
         raftkv-sim run system.json --seeds 1..20 --reports 1
         """;
 
-    private static readonly CommandHelp.Group[] _tasks =
-    [
-        new("Learn Raft", "play lessons"),
-        new("Search for failures", "sweep merge steer explore"),
-        new("Test your own programs", "run"),
-        new("Understand a failure", "report replay minimize timeline cause debug"),
-        new("Check the simulator", "coverage diverge bench"),
-        new("Set up your shell", "completion"),
-    ];
-
     /// <summary>Runs a command. Without arguments, a person gets the help, and a script gets <c>sweep</c>.</summary>
     /// <returns>An <see cref="ExitCode"/>.</returns>
     public static int Run(string[] arguments, TextWriter output, TextWriter error)
     {
         var root = CreateRoot();
-        CommandHelp.Replace(root, Examples, command => command == root ? _tasks : []);
+        CommandHelp.Replace(root, Examples);
         var wantsHelp = arguments is [] && Screen.IsInteractive(output);
         return ScenarioCommandLine.Run(root, wantsHelp ? ["--help"] : arguments, output, error);
     }

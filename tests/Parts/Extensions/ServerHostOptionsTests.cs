@@ -1,5 +1,6 @@
 using System.Reflection;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Options;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
 using RaftKv.Hosting.Nodes;
@@ -88,9 +89,20 @@ public sealed class ServerHostOptionsTests
     [InlineData("Id=2000000000", "Members:2000000000=127.0.0.1:7002")]
     [InlineData("Members:02=127.0.0.1:7002")]
     [InlineData("ElectionTimeoutMs=3600000", "HeartbeatIntervalMs=600000")]
-    [InlineData("snapshoteveryentries=0x400", "AllowPlaintext= True ", "Start=5")]
+    [InlineData("snapshoteveryentries=1024", "AllowPlaintext= True ", "Start=5")]
     public void A_host_accepts_values_that_serve_refuses_because_it_always_has(params string[] settings) =>
         Assert.Empty(Read(settings).ProblemsWith(new ServerContent(HasStore: true), isSet: _ => false));
+
+    /// <summary>The framework's binder would skip or misread each of these.</summary>
+    [Theory]
+    [InlineData("Start=Init,Join", "Start must be Serve or Init or")]
+    [InlineData("Store=7", "Store must be HashMap or SkipList, but is '7'")]
+    [InlineData("CaFile:0=ca.crt", "CaFile must be a single value")]
+    [InlineData("Members:2:Host=b", "Members must have an address for each id")]
+    [InlineData("Id=one", "Id: Failed to convert configuration value 'one'")]
+    [InlineData("Idd=1", "'Idd' is no setting")]
+    public void A_wrong_value_is_refused_with_its_setting(string setting, string reason) => Assert.Contains(
+        reason, Assert.Throws<OptionsValidationException>(() => Read(setting)).Message, StringComparison.Ordinal);
 
     private static object OtherValueOf(PropertyInfo setting) => setting.GetValue(new ServerHostOptions()) switch
     {

@@ -249,7 +249,7 @@ public sealed class EtcdFlagTests : IDisposable
         var file = _directory.File("etcd.yaml");
         File.WriteAllText(file, "name: a\ndata-dir: données", System.Text.Encoding.Latin1);
 
-        Assert.Contains("line 2 is not UTF-8", Refusal($"--config-file={file}"));
+        Assert.Contains($"data-dir in line 2 of {file} is not UTF-8", Refusal($"--config-file={file}"));
         // The runtime has replaced the byte before the program sees it.
         Assert.Contains("--wal-dir is not UTF-8", Refusal("--wal-dir=donn\uFFFDes"));
         Assert.Contains("ETCD_DATA_DIR is not UTF-8", Refusal("", "ETCD_DATA_DIR=donn\uFFFDes"));

@@ -35,7 +35,7 @@ public sealed class HelpTests
     [InlineData("client lease", 2, "Examples:\n  raftkv client lease grant 30\n")]
     [InlineData("help", 0, "  raftkv cluster\n")]
     [InlineData("help client watch", 0, "Examples:\n  raftkv client watch shop/ --prefix\n\n")]
-    [InlineData("help serve", 0, "\n\nTLS:\n  --ca-file")]
+    [InlineData("help serve", 0, "\n  --ca-file")]
     [InlineData("version", 0, ".")]
     [InlineData("completion bash", 0, "complete -o default -F _raftkv raftkv")]
     public async Task A_user_who_asks_or_names_no_command_gets_help(string line, int exitCode, string text)
@@ -60,32 +60,6 @@ public sealed class HelpTests
         Assert.All(
             NodeOptionsLoader.All.Where(option => option.Name.Count(char.IsUpper) > 1 || option.Name == "Members"),
             option => Assert.DoesNotContain(option.Name, withoutExample, StringComparison.Ordinal));
-    }
-
-    [Fact]
-    public async Task Each_command_of_the_client_stands_once_under_a_topic()
-    {
-        var help = await HelpAsync("client");
-
-        Assert.Contains("Keys:\n  get <KEY>", help, StringComparison.Ordinal);
-        Assert.DoesNotContain("Commands:", help, StringComparison.Ordinal);
-        var root = Surface.Programs.Single(program => program.Name == "raftkv").Root;
-        Assert.All(
-            root.Subcommands.Single(command => command.Name == "client").Subcommands.Where(command => !command.Hidden),
-            command => Assert.Equal(1, Regex.Count(help, $"\n  {command.Name} ")));
-    }
-
-    [Fact]
-    public void Each_command_of_the_simulator_stands_once_under_a_task()
-    {
-        using var output = new StringWriter { NewLine = "\n" };
-        SimCommandLine.Run(["--help"], output, output);
-
-        Assert.Contains("Learn Raft:\n  play [SEED|FILE]", $"{output}", StringComparison.Ordinal);
-        Assert.DoesNotContain("Commands:", $"{output}", StringComparison.Ordinal);
-        Assert.All(
-            SimCommandLine.CreateRoot().Subcommands.Where(command => !command.Hidden),
-            command => Assert.Equal(1, Regex.Count($"{output}", $"\n  {command.Name} ")));
     }
 
     [Fact]

@@ -46,21 +46,23 @@ public sealed class SettingsTests : IDisposable
     }
 
     [Fact]
-    public void A_large_file_is_refused_without_reading_all_of_it()
+    public void A_hidden_file_is_read()
     {
-        var file = Write(Plain + new string(' ', 2 << 20));
-        Assert.Contains("more than", Assert.Throws<UsageException>(() => NodeOptionsLoader.Load(file, [])).Message);
+        File.Move(Write(Plain), _directory.File(".node.json"));
+        Assert.Equal("büro", NodeOptionsLoader.Load(_directory.File(".node.json"), []).ClusterId);
     }
 
     [Theory]
-    [InlineData(Plain, "iso-8859-1", "line 2 is not UTF-8")]
-    [InlineData(" \n", "utf-8", "the file is empty")]
-    [InlineData("name: a\ndata-dir: b", "utf-8", "line 1, column 2: this is not JSON")]
-    [InlineData("{ \"Id\": 1, // one\n \"ClusterId\": /* a */ test }", "utf-8", "line 2, column 24: this is not JSON")]
-    [InlineData("{ name: 1 }", "utf-8", "line 1, column 3: 'n' is an invalid start of a property name")]
+    [InlineData(Plain, "iso-8859-1", "ClusterId is not UTF-8")]
+    [InlineData(" \n", "utf-8", "does not contain any JSON")]
+    [InlineData("name: a\ndata-dir: b", "utf-8", "line 1: ")]
+    [InlineData("{ \"Id\": 1, // one\n \"ClusterId\": /* a */ test }", "utf-8", "line 2: ")]
+    [InlineData("{ name: 1 }", "utf-8", "line 1: 'n' is an invalid start of a property name")]
     [InlineData("""{ "Id": 1, "id": 2 }""", "utf-8", "duplicate key")]
     [InlineData("""{ "Members": "a:1,b:1" }""", "utf-8", "Members must have an address for each id")]
-    [InlineData("""{ "HttpPort": "" }""", "utf-8", "HttpPort must be a whole number, but is ''")]
+    [InlineData("""{ "HttpPort": "" }""", "utf-8", "HttpPort is empty")]
+    [InlineData("""{ "Members": { "1": "a:1", "2": null } }""", "utf-8", "Members must have an address for each id")]
+    [InlineData("""{ "CaFile": ["ca.crt"] }""", "utf-8", "CaFile must be a single value")]
     [InlineData("""{ "HtpPort": 1 }""", "utf-8", "Did you mean HttpPort?")]
     public void Serve_and_cluster_refuse_a_file_with_the_same_reason(string text, string encoding, string reason)
     {

@@ -27,10 +27,6 @@ public sealed class WrongUsageTests
         Assert.Contains("If it is data, put `--` before it", error);
     }
 
-    [Fact]
-    public async Task An_option_before_its_command_is_sent_behind_it() =>
-        Assert.Contains("Put --user after `client user list`.", await RefusedAsync(Client + "--user root user list"));
-
     [Theory]
     [InlineData("put k -5")]
     [InlineData("put k -----BEGIN")]
@@ -50,14 +46,12 @@ public sealed class WrongUsageTests
         Assert.Contains("--endpoints: 'nonsense'", await RefusedAsync(Client + line));
 
     [Theory]
-    [InlineData("client del k", "client delete")]
-    [InlineData("client member list", "client members")]
-    [InlineData("status", "client status")]
-    [InlineData("member list", "client member")]
-    [InlineData("put k v", "client put")]
-    [InlineData("client snapshot save a", "snapshot")]
-    public async Task A_command_of_etcdctl_gets_the_name_that_it_has_here(string line, string meant) =>
-        Assert.Contains($" Did you mean `{meant}`?", await RefusedAsync(line));
+    [InlineData("client del k", "'del'")]
+    [InlineData("status", "'status'")]
+    [InlineData("serve --max-session 5", "'--max-session'")]
+    [InlineData(Client + "--user root user list", "'--user'")]
+    public async Task An_unknown_word_is_named(string line, string word) =>
+        Assert.Contains(word, await RefusedAsync(line));
 
     private static async Task<string> RefusedAsync(string line)
     {

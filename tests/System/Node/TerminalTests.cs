@@ -28,18 +28,43 @@ public sealed class TerminalTests : IDisposable
     public void Dispose() => _directory.Dispose();
 
     [TerminalFact]
-    public async Task A_sweep_shows_its_total_and_a_green_verdict()
+    public async Task A_sweep_shows_a_green_verdict()
     {
         var output = await RunAsync("", [.. _simulator, "sweep", "--seeds", "7..7"]);
 
-        Assert.Matches("[█░]{20} .* of 1 seed, 0 failed", output);
-        Assert.Contains("\e[KSimulated", output, StringComparison.Ordinal);
         Assert.Contains("\n\e[1;32mPASSED\e[0m: 1 seed", output, StringComparison.Ordinal);
+    }
+
+    [TerminalFact]
+    public async Task A_long_sweep_shows_its_progress()
+    {
+        using var terminal = new PseudoTerminal("", [.. _simulator, "sweep", "--seeds", "1..100000", "--jobs", "1"]);
+        await terminal.ShowsAsync(@"00:00:03  \d+ of 100000 seeds, 0 failed");
     }
 
     [TerminalFact]
     public async Task The_simulator_prints_its_help_without_arguments() =>
         Assert.Contains("Examples:", await RunAsync("", _simulator), StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Diverge_compares_only_runs_that_took_place()
+    {
+        var empty = _directory.File("empty.json");
+        await File.WriteAllTextAsync(empty, "");
+        string[][] wrong =
+        [
+            [_directory.File("missing.json")], [empty], [""], ["7", "--with", _directory.File("missing.dll")],
+            ["7", "--with", empty],
+        ];
+        foreach (var arguments in wrong)
+        {
+            using var diverge = new ProgramProcess(_simulator, ["diverge", .. arguments]);
+            Assert.Equal(RaftKv.Sim.Commands.ExitCode.WrongUsage, await diverge.ExitCodeAsync());
+        }
+
+        using var good = new ProgramProcess(_simulator, ["diverge", "7"]);
+        await good.PrintsAsync("The runs are equal");
+    }
 
     [TerminalFact]
     public async Task A_simulator_that_dotnet_run_would_not_start_names_itself_in_its_hints()
@@ -75,7 +100,7 @@ public sealed class TerminalTests : IDisposable
         await terminal.ShowsAsync("ready after");
         var backup = await RunAsync(
             "", [.. NodeProcess.Program, "snapshot", "save", _directory.File("backup"), .. data, "--timeout", "120"]);
-        Assert.Matches(@"[█░]{20} .*saving: \d+ of \d+ kB", backup);
+        Assert.Matches(@"00:00:00.* saving: \d+ of \d+ kB", backup);
 
         var leader = (await CommandAsync(["cluster", "kill", "leader", .. data])).Trim();
         await terminal.ShowsAsync(Row(leader, "down"));

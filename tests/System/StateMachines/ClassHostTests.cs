@@ -311,8 +311,8 @@ public sealed class ClassHostTests : IDisposable
     [InlineData("KeepHistoryMegabytes=1", "at least 32")]
     [InlineData("KeepShadow=true", "KeepShadow: needs a version")]
     [InlineData("CertFile=x", "CaFile")]
-    [InlineData("Start=Init, Join", "Start must be one of")]
-    [InlineData("Start=17", "Start must be one of")]
+    [InlineData("Start=Init, Join", "Start must be Serve or Init")]
+    [InlineData("Start=17", "Start must be Serve or Init")]
     [InlineData("Members:2=", "Members: member 2")]
     public async Task A_wrong_option_is_named(string option, string reason) => Assert.Contains(
         reason,

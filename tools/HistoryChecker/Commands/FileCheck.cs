@@ -128,5 +128,5 @@ internal sealed class FileCheck
     }
 
     private ProgressBar ShowProgress(string task, Budget budget) =>
-        _printer.ShowProgress(elapsed => Progress.OfSearch($"{task} {_subject}", elapsed, budget.Time));
+        _printer.ShowProgress(elapsed => new(elapsed / budget.Time, $"{task} {_subject}"));
 }

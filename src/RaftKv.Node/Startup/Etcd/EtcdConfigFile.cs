@@ -10,8 +10,6 @@ namespace RaftKv.Node.Startup;
 /// <param name="warn">Gets the warnings.</param>
 internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, string, string> set, Action<string> warn)
 {
-    private const int MaxCharacters = 256 * 1024;
-
     /// <summary>The flags by their paths in the file. Each also works by its own name, outside the sections.</summary>
     private static readonly Dictionary<string, EtcdFlag> _settings = ListSettings();
 
@@ -98,7 +96,7 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
     {
         try
         {
-            var text = SettingsText.Read(file, MaxCharacters);
+            var text = File.ReadAllText(file);
             return new YamlTree(text, key => warn($"{Origin(key.Value, key.Start.Line)} replaces an earlier line."))
                 .Read();
         }

@@ -11,7 +11,6 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static partial class EndpointsFile
 {
-    private const int MaxCharacters = 1 << 16;
     private const string Example = "node0ip=127.0.0.1 and node0port=7001";
 
     /// <summary>Returns the addresses, in the order of their numbers.</summary>
@@ -69,26 +68,12 @@ internal static partial class EndpointsFile
         return !stream.CanSeek || stream.Length == 0;
     }
 
-    private static bool HasOnlyNodes(string file)
-    {
-        try
-        {
-            var lines = ReadLines(file);
-            return lines.Length > 0 && lines.All(line => NodeLine().IsMatch(line.Text));
-        }
-        catch (FormatException)
-        {
-            return false;
-        }
-    }
+    private static bool HasOnlyNodes(string file) =>
+        ReadLines(file).Any() && ReadLines(file).All(line => NodeLine().IsMatch(line.Text));
 
     /// <summary>Reads the lines that have more than a comment.</summary>
-    private static Line[] ReadLines(string file) =>
-    [
-        .. SettingsText.Read(file, MaxCharacters).ReplaceLineEndings("\n").Split('\n')
-            .Select((text, index) => new Line(index + 1, text.Split('#')[0].Trim()))
-            .Where(line => line.Text.Length > 0),
-    ];
+    private static IEnumerable<Line> ReadLines(string file) => File.ReadLines(file)
+        .Select((text, index) => new Line(index + 1, text.Split('#')[0].Trim())).Where(line => line.Text.Length > 0);
 
     private static NodeSetting Parse(Line line)
     {

@@ -1,8 +1,7 @@
-using System.Globalization;
 using System.Reflection;
 using System.Text.Json;
 using System.Text.Json.Nodes;
-using RaftKv.Hosting;
+using Microsoft.Extensions.Configuration;
 using RaftKv.Hosting.Nodes;
 
 namespace RaftKv.Node.Startup;
@@ -93,53 +92,34 @@ internal static class NodeOptionsLoader
     /// <summary>Converts the settings. A later one overrides an earlier one.</summary>
     private static NodeOptions Bind(Setting[] settings)
     {
-        var names = All.Select(option => option.Name).ToArray();
-        var problems = settings.Where(setting => !names.Any(setting.IsOf))
-            .Select(setting => $"{setting.Option} is not an option ({setting.Origin})."
-                + Spelling.Advice(setting.Option, names))
-            .Distinct().ToList();
-        problems.AddRange(settings.Where(setting => SettingsText.IsDamaged(setting.Value))
-            .Select(setting => $"{setting.Option} is not UTF-8 ({setting.Origin})."));
         var options = new NodeOptions();
-        foreach (var option in All)
-        {
-            Setting[] own = [.. settings.Where(setting => setting.IsOf(option.Name))];
-            var problem = option.GetValue(options) is Dictionary<string, string> entries
-                ? BindEntries(option, entries, own)
-                : BindValue(option, options, own);
-            if (problem is not null)
-                problems.Add(problem);
-        }
-
-        return problems.Count == 0 ? options : throw new UsageException(problems);
+        var inForce = settings.GroupBy(setting => setting.Key, StringComparer.OrdinalIgnoreCase)
+            .Select(Enumerable.Last);
+        string[] problems = [.. inForce.Select(setting => Bind(options, setting)).OfType<string>().Distinct()];
+        return problems.Length == 0 ? options : throw new UsageException(problems);
     }
 
-    private static string? BindEntries(PropertyInfo option, Dictionary<string, string> entries, Setting[] own)
+    /// <summary>Binds one setting at a time, so that a problem has an origin.</summary>
+    /// <returns>The problem; <see langword="null"/> if there is none.</returns>
+    private static string? Bind(NodeOptions options, Setting setting)
     {
-        foreach (var setting in own.Where(setting => setting.Entry is not null))
-            entries[setting.Entry!] = setting.Value ?? "";
-        return Array.Find(own, setting => setting is { Entry: null, Value.Length: > 0 }) is { } single
-            ? $"{option.Name} must have an address for each id, such as {{ \"1\": \"host:7001\" }} ({single.Origin})."
-            : null;
-    }
-
-    private static string? BindValue(PropertyInfo option, NodeOptions options, Setting[] own)
-    {
-        if (Array.Find(own, setting => setting.Entry is not null) is { } nested)
-            return $"{option.Name} must be a single value ({nested.Origin}).";
-        if (own is not [.., { Value: { } value } last])
-            return null;
+        if (All.FirstOrDefault(each => setting.IsOf(each.Name)) is not { } option)
+            return $"{setting.Option} is not an option ({setting.Origin})."
+                + Spelling.Advice(setting.Option, All.Select(each => each.Name));
+        var problem = SettingsText.IsDamaged(setting.Value) ? "is not UTF-8"
+            : setting.Value is "" && option.PropertyType.IsValueType ? "is empty"
+            : SettingValue.ProblemOf(option, setting.Entry, setting.Value);
+        if (problem is not null)
+            return $"{option.Name} {problem} ({setting.Origin}).";
         try
         {
-            option.SetValue(options, option.PropertyType.IsEnum
-                ? EnumSetting.Parse(option.PropertyType, value) ?? throw new FormatException()
-                : Convert.ChangeType(value, option.PropertyType, CultureInfo.InvariantCulture));
+            if (setting.Value is { } value)
+                new ConfigurationBuilder().AddInMemoryCollection([new(setting.Key, value)]).Build().Bind(options);
             return null;
         }
-        catch (Exception exception) when (exception is FormatException or OverflowException or ArgumentException)
+        catch (InvalidOperationException mismatch)
         {
-            var values = Values(option) is { } names ? string.Join(" or ", names) : "a whole number";
-            return $"{option.Name} must be {values}, but is '{value}' ({last.Origin}).";
+            return $"{option.Name}: {mismatch.Message.TrimEnd('.')} ({setting.Origin}).";
         }
     }
 
