@@ -61,7 +61,7 @@ public sealed class SweepTests
         void Report()
         {
             reported = sweep.Finished;
-            Console.WriteLine($"progress: {sweep.ReadProgress().Text}");
+            Console.WriteLine($"progress: {sweep.ReadProgress()}");
         }
     }
 

@@ -35,6 +35,7 @@ internal sealed class ModelOptions(bool followsKnossos = false)
     {
         Description = "check: a read of nil says that nobody wrote the register or counter; ignore: it says nothing"
             + (followsKnossos ? "; by default as in Knossos" : "; needed only if the verdict depends on it"),
+        HelpName = "check|ignore",
     }.AcceptOnlyFromAmong("check", "ignore");
 
     public void AddTo(Command command)
