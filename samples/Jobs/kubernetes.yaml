@@ -82,7 +82,6 @@ spec:
             - name: Jobs__Id
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }
             - { name: Jobs__Start, value: Auto }
-            - { name: Jobs__WaitForAllMembers, value: "true" }
             - { name: Jobs__Members__1, value: "jobs-1.jobs-members:7001" }
             - { name: Jobs__Members__2, value: "jobs-2.jobs-members:7001" }
             - { name: Jobs__Members__3, value: "jobs-3.jobs-members:7001" }

@@ -45,7 +45,7 @@ internal static class SystemCalls
     /// <summary>Functions of the C library that programs call directly.</summary>
     private static readonly string[] _ofLibC = Names("""
         libc_open libc_close libc_fsync libc_fdatasync libc_flock libc_umask libc_eventfd libc__exit libc_write
-        libc_fallocate libc_sync_file_range libc_statfs
+        libc_fallocate libc_link libc_sync_file_range libc_statfs
         libc_epoll_create1 libc_epoll_ctl libc_epoll_wait
         """);
 

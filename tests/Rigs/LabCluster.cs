@@ -101,6 +101,9 @@ internal sealed class LabCluster(Rig rig, int count)
     /// <summary>Starts all nodes, and waits for a leader.</summary>
     public async Task StartAsync()
     {
+        // A founder waits for the answer of a host that does not exist yet.
+        for (var id = 1; id <= count; id++)
+            HostOf(id);
         for (var id = 1; id <= count; id++)
             await StartAsync(id);
         await SettleAsync();

@@ -15,7 +15,6 @@ builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
     ["Raft:Members:1"] = "127.0.0.1:1",
     ["Raft:Members:2"] = "127.0.0.1:2",
     ["Raft:Start"] = "Auto",
-    ["Raft:WaitForAllMembers"] = "true",
     ["Raft:CaFile"] = "absent/ca.crt",
     ["Raft:CertFile"] = "absent/node.crt",
     ["Raft:KeyFile"] = "absent/node.key",

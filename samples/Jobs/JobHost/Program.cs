@@ -7,8 +7,7 @@ foreach (var id in new[] { "1", "2", "3" })
         .WithHttpHealthCheck("/health")
         .WithEnvironment("Jobs__Id", id)
         .WithEnvironment("Jobs__DataDirectory", Path.Combine(data, id))
-        .WithEnvironment("Jobs__Start", "Auto")
-        .WithEnvironment("Jobs__WaitForAllMembers", "true");
+        .WithEnvironment("Jobs__Start", "Auto");
 }
 
 builder.Build().Run();

@@ -61,7 +61,8 @@ internal sealed record DataPaths(string Data, string Log)
     }
 
     /// <summary>Whether a directory has segments of a log.</summary>
-    public static bool HasSegments(string directory) => OwnIn(directory, SegmentPattern).Any();
+    public static bool HasSegments(string directory) =>
+        OwnIn(directory, SegmentPattern).Any() || new SegmentLinks(directory).HaveLog;
 
     /// <summary>Whether a directory has segments or snapshots.</summary>
     public static bool HasData(string directory) =>
@@ -87,8 +88,8 @@ internal sealed record DataPaths(string Data, string Log)
 
         return [.. names.Order(StringComparer.Ordinal)];
 
-        static IEnumerable<string> Names(string directory) =>
-            Directory.EnumerateFiles(directory).Select(path => Path.GetFileName(path));
+        static IEnumerable<string> Names(string directory) => Directory.EnumerateFiles(directory)
+            .Select(path => Path.GetFileName(path)).Where(name => !SegmentLinks.Include(name));
     }
 
     /// <summary>Makes the names in the directories durable.</summary>

@@ -17,6 +17,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly DataPaths _paths;
     private readonly FileStream _lock;
     private readonly FileStream? _logLock;
+    private readonly SegmentLinks _links;
     private readonly OpenDirectory _data;
     private readonly OpenDirectory _log;
     private readonly OpenFiles _openFiles = new();
@@ -40,6 +41,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
             _paths = DataPaths.Open(directory);
             _logLock = _paths.IsSplit ? Lock(_paths.Log) : null;
             DirectoryCopies.RequireSoleUser(_paths);
+            _links = new SegmentLinks(_paths.Log);
+            _links.RestoreAll();
         }
         catch
         {
@@ -103,8 +106,15 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     {
         FileDiskFile? file = null;
         var volume = DataPaths.BelongsToLog(name) ? _volumeOfLog : _volume;
-        await ChangeAsync(() => file = new FileDiskFile(
-            _thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles, volume));
+        await ChangeAsync(() =>
+        {
+            if (IsSegment(name))
+                _links.Restore(PathOf(name));
+            var isNewSegment = IsSegment(name) && !File.Exists(PathOf(name));
+            file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles, volume);
+            if (isNewSegment && _hasBegunStage)
+                _links.Add(PathOf(name));
+        });
         return file!;
     }
 
@@ -113,8 +123,12 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     {
         if (IsSegment(to))
             BeginStage();
+        if (IsSegment(from))
+            _links.Remove(PathOf(from));
         HeldFiles.Rename(PathOf(from), PathOf(to));
         _openFiles.Rename(PathOf(from), PathOf(to));
+        if (IsSegment(to))
+            _links.Add(PathOf(to));
     });
 
     /// <inheritdoc/>
@@ -128,6 +142,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         var freeBytes = FreeSpace.Unknown;
         await ChangeAsync(() =>
         {
+            if (IsSegment(name))
+                _links.Remove(PathOf(name));
             freed = LargeFile.Delete(PathOf(name), Delete, Freeing);
             if (freed is not null)
                 freeBytes = (IsSegment(name) ? _freeSpaceOfLog : _freeSpace).Measure();
@@ -152,10 +168,14 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         await _thread.RunAsync(() => lost = files.FirstOrDefault(file => IsLost(file.Name, file.Bytes)).Name);
         return lost;
 
-        // A snapshot never changes, so its copy is as good.
-        bool IsLost(string name, long bytes) => IsSegment(name)
-            ? _log.HasLost(name, bytes) || _openFiles.IsReplaced(PathOf(name))
-            : _data.HasLost(name, bytes);
+        bool IsLost(string name, long bytes)
+        {
+            // A snapshot never changes, so its copy is as good.
+            if (!IsSegment(name))
+                return _data.HasLost(name, bytes);
+            _links.Restore(PathOf(name));
+            return _log.HasLost(name, bytes) || _openFiles.IsReplaced(PathOf(name));
+        }
     }
 
     /// <summary>The free space in the data directory; the largest number if the system does not say it.</summary>
@@ -209,9 +229,11 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     /// </summary>
     private void BeginStage()
     {
-        if (!_hasBegunStage)
-            _paths.Stage?.Advance();
+        if (_hasBegunStage)
+            return;
+        _paths.Stage?.Advance();
         _hasBegunStage = true;
+        _links.RenewAll();
     }
 
     /// <summary>Outdates the copies that were made during this run.</summary>

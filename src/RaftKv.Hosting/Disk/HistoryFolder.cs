@@ -39,8 +39,11 @@ internal sealed class HistoryFolder(string dataDirectory) : IHistoryFolder
     public Task MoveInAsync(string name, string keptName) => RunAsync(() =>
     {
         PrivateFiles.CreateDirectory(_folder);
+        var paths = DataPaths.Read(_data);
+        if (DataPaths.BelongsToLog(name))
+            new SegmentLinks(paths.Log).Remove(paths.Of(name));
         // This moves a file, too. File.Move would copy it if the folder were on another file system.
-        Directory.Move(DataPaths.Read(_data).Of(name), Path.Combine(_folder, keptName));
+        Directory.Move(paths.Of(name), Path.Combine(_folder, keptName));
     });
 
     public Task DeleteAsync(string keptName) => RunAsync(() => File.Delete(Path.Combine(_folder, keptName)));

@@ -10,4 +10,7 @@ internal static class ExitCode
 
     /// <summary>Wrong usage or bad input.</summary>
     public const int Usage = 2;
+
+    /// <summary>A <see cref="QuestionCommand"/> has failed, so that its answer is unknown.</summary>
+    public const int NoAnswer = 3;
 }

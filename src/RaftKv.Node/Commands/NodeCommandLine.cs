@@ -75,18 +75,18 @@ internal static class NodeCommandLine
             if (exception is ClerkUnavailableException && parsed.CommandResult.Command is AdministrationCommand
                 && await MajorityAdvice.FindAsync(options, parsed) is { } advice)
                 await error.WriteLineAsync(advice);
-            return ExitCode.Failed;
+            return FailureOf(parsed);
         }
         catch (OperationCanceledException)
         {
             await error.WriteLineAsync("Cancelled.");
-            return ExitCode.Failed;
+            return FailureOf(parsed);
         }
         catch (Exception exception)
         {
             // An unexpected exception must not look like success or wrong usage.
             await error.WriteLineAsync(exception.ToString());
-            return ExitCode.Failed;
+            return FailureOf(parsed);
         }
     }
 
@@ -109,6 +109,9 @@ internal static class NodeCommandLine
             CompletionCommand.Create("raftkv"),
         };
     }
+
+    private static int FailureOf(ParseResult parsed) =>
+        parsed.CommandResult.Command is QuestionCommand ? ExitCode.NoAnswer : ExitCode.Failed;
 
     /// <summary>One line for each mistake; none if the command can run, or shows the help or the version.</summary>
     private static IEnumerable<string> Mistakes(ParseResult parsed)

@@ -6,7 +6,6 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Procedures;
 

@@ -234,7 +234,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
             found.Copies.All(copy => copy.Node <= found.HighestId),
             $"`recover` offers the ids after {found.HighestId}, but a survivor has one of them");
         foreach (var shard in found.Missing)
-            cluster.Groups[shard].FirstState = new FirstState(null, site.Sizes, BumpOf(shard), default) { IsLost = true };
+            cluster.Groups[shard].FirstState = new(null, site.Sizes, BumpOf(shard), default) { IsLost = true };
         cluster.Nodes.Add(node);
         site.Serve(node);
 

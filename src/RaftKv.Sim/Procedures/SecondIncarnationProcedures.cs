@@ -1,11 +1,9 @@
 using System.Text;
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Procedures;
 
@@ -64,7 +62,7 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
         return true;
     }
 
-    /// <summary>Founders lose their disks, and the script that has set them up runs again. They must stay out.</summary>
+    /// <summary>Founders lose their disks, and their set-up runs again. They must stay out.</summary>
     private void RepeatSetUp(Machine[] wiped, Machine witness, Backup? backup)
     {
         site.Insist("the record of the first starts", () =>

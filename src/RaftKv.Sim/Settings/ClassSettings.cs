@@ -1,5 +1,4 @@
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 using static RaftKv.Sim.Settings.Swarm;
 
 namespace RaftKv.Sim.Settings;

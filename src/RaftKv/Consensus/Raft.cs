@@ -53,6 +53,7 @@ public sealed partial class Raft
         Log = Recover(recovered);
         Snapshot = recovered.Snapshot;
         CommitIndex = AppliedIndex = Snapshot.Index;
+        _atStart = (CommitIndex, Log.LastIndex);
         _configurations = new ConfigurationHistory(Snapshot.Index, recovered.Configuration);
         for (var index = Snapshot.Index.Next; index <= Log.LastIndex; index = index.Next)
             _configurations.Append(Log[index]);

@@ -127,7 +127,7 @@ internal static class StoreBackup
         {
             await using var reader = group.Within(life.Founding, life.Incarnation, [last.Server]);
             var pieces = reader.Administration.ReadPiecesAsync(
-                last.Server, isBackup: true, cancellationToken, atLeast: new SnapshotId(last.Applied, Term.Zero));
+                last.Server, isBackup: true, cancellationToken, atLeast: last.End);
             var (snapshot, bytes) = await ClusterBackup.SaveAsync(
                 pieces, group.Group, disk, file, () => Task.FromResult(life.Origin));
             return new SavedPart(0, snapshot, bytes, last.Server) { IsLastCopy = true };

@@ -40,9 +40,9 @@ public sealed class NullArrayTests
         var clerk = store.Clerk;
 
         Assert.Equal(matches, (await clerk.CompareAndSwapAsync("a", expected, _bytes)).Swapped);
-        Assert.Equal(matches, (await ((IClerk)clerk).CompareAndSwapAsync("b", expected?.AsMemory(), _bytes)).Swapped);
+        Assert.Equal(matches, (await ((IClerk)clerk).CompareAndSwapAsync("b", expected, _bytes)).Swapped);
         Assert.Equal(matches, (await clerk.ExecuteAsync(KvRequest.CompareAndSwap("c", expected, _bytes))).Succeeded);
-        Assert.Equal(matches, (await clerk.TransactAsync(new([new("d", expected?.AsMemory())], [], []))).Succeeded);
+        Assert.Equal(matches, (await clerk.TransactAsync(new([new("d", expected)], [], []))).Succeeded);
     }
 
     [Fact]
@@ -51,6 +51,7 @@ public sealed class NullArrayTests
         Assert.Null(KvRequest.CompareAndSwap("k", null, _bytes).Expected);
         Assert.Null(KvRequest.CompareAndSwap("k", default, default).Expected);
         Assert.Equal(1, KvRequest.CompareAndSwap("k", new(_bytes, 0, 1), _bytes).Expected?.Length);
-        Assert.Equal(1, new KvCompare("k", new(_bytes, 0, 1)).Expected?.Length);
+        Assert.Null(new KvCompare("k", null).Expected);
+        Assert.Null(new KvCompare("k", default).Expected);
     }
 }

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace RaftKv.Parts.Hosting;
 
-public sealed class FileDiskTests : IDisposable
+public sealed partial class FileDiskTests : IDisposable
 {
     private static readonly StorageOptions _options = new() { SegmentBytes = 4096, SnapshotChunkBytes = 512 };
     private readonly string _directory = Path.Combine(Path.GetTempPath(), "raftkv-" + Guid.NewGuid().ToString("N"));

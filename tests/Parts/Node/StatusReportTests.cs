@@ -136,17 +136,6 @@ public sealed class StatusReportTests
     }
 
     [Fact]
-    public void The_report_does_not_trust_a_majority_whose_members_may_have_founded_again()
-    {
-        string[] warnings = [RaftKv.Server.GroupFounding.RepeatedWarning];
-        Answer("a:1", Server(1, Role.Follower) with { Hashes = [new(new(2000), 6)], Warnings = warnings });
-        Answer("b:1", Server(2, Role.Follower) with { Hashes = [new(new(2000), 5)] });
-        Answer("c:1", Server(3, Role.Leader) with { Hashes = [new(new(2000), 5)] });
-
-        Assert.Contains("Do not delete the data of node 1", _report.Problem(), StringComparison.Ordinal);
-    }
-
-    [Fact]
     public void The_report_shows_each_disk_and_warns_of_one_without_twice_the_needed_space()
     {
         Answer("a:1", Server(1, Role.Leader) with { Disk = new DiskSpace(900_000_000, 500_000_000, 100_000_000) });

@@ -2,7 +2,6 @@ using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Rpc;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Parts.Rpc;

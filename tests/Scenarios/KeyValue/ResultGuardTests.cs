@@ -2,7 +2,6 @@ using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Scheduling;
 using Xunit;
-using static RaftKv.CoreRigs.KvCommands;
 
 namespace RaftKv.Scenarios.KeyValue;
 

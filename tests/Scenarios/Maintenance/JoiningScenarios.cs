@@ -84,7 +84,7 @@ public sealed class JoiningScenarios
     [InlineData("closed port")]
     [InlineData("silent host")]
     [InlineData("new node")]
-    public void A_node_whose_options_name_no_living_member_joins_its_caller(string named) => Run(lab =>
+    public void A_node_whose_options_name_no_living_member_follows_no_caller(string named) => Run(lab =>
     {
         var cluster = lab.Found(1);
         var joiner = lab.NewMachine(2);
@@ -98,9 +98,17 @@ public sealed class JoiningScenarios
 
         joiner.Serve(joins: true, others: other);
 
-        foreach (var kind in (MemberChangeKind[])[MemberChangeKind.AddLearner, MemberChangeKind.Promote])
+        Change(MemberChangeKind.AddLearner);
+        lab.Sleep(10_000);
+
+        Assert.True(joiner.Server!.Replica.Raft.IsBlank);
+        Assert.Contains(lab.Warnings, line => line.Contains($"ignores {cluster[0].Address} until a member"));
+        joiner.Serve(joins: true, others: cluster);
+        lab.Sleep(3_000);
+        Change(MemberChangeKind.Promote);
+
+        void Change(MemberChangeKind kind) =>
             lab.Ask(cluster, async clerk => await clerk.ChangeMembersAsync([new(kind, new(2), joiner.Address)]));
-        Assert.Contains(lab.Warnings, line => line.Contains($"joins the cluster of {cluster[0].Address}"));
     });
 
     [Theory]

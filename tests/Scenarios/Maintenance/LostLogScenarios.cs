@@ -35,6 +35,27 @@ public sealed class LostLogScenarios
         lab.CheckAll(nodes, "before");
     });
 
+    [Fact]
+    public void The_last_copy_of_restarted_members_has_the_newest_log() => Run(lab =>
+    {
+        var nodes = lab.Found(5);
+        lab.PutAll(nodes, "before");
+        lab.Sleep(1_000);
+        nodes[0].StopInOrder();
+        lab.PutAll(nodes[1..], "after");
+        lab.Sleep(1_000);
+        Array.ForEach(nodes[1..], node => node.StopInOrder());
+        Array.ForEach(nodes[..2], node => node.Serve());
+        Array.ForEach(nodes[..2], DeleteAll);
+        lab.Sleep(3_000);
+
+        lab.Save(nodes[..1]);
+
+        Stop(nodes[..2]);
+        lab.Restore(nodes);
+        lab.CheckAll(nodes, "after");
+    });
+
     /// <summary>Its own state may still have a user who was deleted.</summary>
     [Fact]
     public void A_member_that_has_had_no_leader_since_its_start_asks_for_the_certificate_of_a_node() => Run(lab =>

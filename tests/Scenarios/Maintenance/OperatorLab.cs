@@ -209,7 +209,7 @@ internal sealed class OperatorLab : Lab
         Ask(machines, clerk => StoreBackup.SaveAsync(clerk, Backups, "backup"));
 
     /// <summary>Restores the backup into a new directory of each machine, and starts the new cluster.</summary>
-    public void Restore(Machine[] machines, long bump = StoreBackup.UsualRevisionBump)
+    public void Restore(Machine[] machines, long? bump = null)
     {
         foreach (var machine in machines)
         {
@@ -223,7 +223,7 @@ internal sealed class OperatorLab : Lab
 
     /// <summary>Recovers a store on a machine, with copies of the directories of other survivors.</summary>
     /// <returns>The missing shards.</returns>
-    public IReadOnlyList<int> Recover(Machine machine, long bump, params Machine[] survivors)
+    public IReadOnlyList<int> Recover(Machine machine, long? bump, params Machine[] survivors)
     {
         IReadOnlyList<int> missing = [];
         IDisk[] copies = [.. survivors.Select(Copy)];

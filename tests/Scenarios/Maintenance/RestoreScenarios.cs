@@ -55,6 +55,52 @@ public sealed class RestoreScenarios
     });
 
     [Theory]
+    [InlineData(0)]
+    [InlineData(Shards)]
+    public void Fencing_tokens_grow_across_restores_of_one_file_and_a_recovery(int shards) => Run(lab =>
+    {
+        var nodes = lab.Found(3, shards);
+        SetYear(nodes, 2027);
+        lab.PutAll(nodes, "early");
+        lab.Save(nodes);
+        List<long> tokens = [Lock(lab, nodes)];
+
+        for (var restores = 0; restores < 2; restores++)
+        {
+            Stop(nodes);
+            lab.Restore(nodes);
+            tokens.Add(Lock(lab, nodes));
+            lab.CheckAll(nodes, "early");
+        }
+
+        lab.Sleep(1_000);
+        Stop(nodes);
+        lab.Recover(nodes[0], bump: null);
+        tokens.Add(Lock(lab, nodes[..1]));
+
+        Assert.Equal(tokens.Distinct().Order(), tokens);
+    });
+
+    [Fact]
+    public void A_clock_that_is_far_ahead_leaves_revisions_that_a_double_holds() => Run(lab =>
+    {
+        var nodes = lab.Found(3);
+        SetYear(nodes, 9000);
+        lab.PutAll(nodes, "early");
+        lab.Save(nodes);
+        Stop(nodes);
+        lab.Restore(nodes);
+        var first = lab.PutAll(nodes, "ahead");
+        lab.Save(nodes);
+        Stop(nodes);
+        SetYear(nodes, 2027);
+
+        lab.Restore(nodes);
+
+        Assert.InRange(lab.PutAll(nodes, "right"), first + Bump, 1L << 53);
+    });
+
+    [Theory]
     [InlineData(false)]
     [InlineData(true)]
     public void A_session_that_survives_does_not_get_the_ids_of_its_lost_leases_again(bool recovers) => Run(lab =>
@@ -248,6 +294,9 @@ public sealed class RestoreScenarios
 
         Assert.Contains("no other member is known", nodes[0].TryServe()?.Message);
     });
+
+    private static void SetYear(Machine[] nodes, int year) =>
+        Array.ForEach(nodes, node => node.Host.Time.Epoch = new DateTimeOffset(year, 1, 1, 0, 0, 0, TimeSpan.Zero));
 
     private static long Lock(OperatorLab lab, Machine[] nodes)
     {

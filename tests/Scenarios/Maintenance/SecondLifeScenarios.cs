@@ -5,7 +5,6 @@ using RaftKv.Maintenance;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 using static RaftKv.Scenarios.Maintenance.OperatorLab;
 
@@ -51,7 +50,7 @@ public sealed class SecondLifeScenarios
     [Theory]
     [InlineData(0)]
     [InlineData(2)]
-    public void A_member_that_runs_during_a_second_restore_does_not_undo_it(int shards) => Run(lab =>
+    public void A_second_restore_is_refused_until_the_members_of_the_first_have_stopped(int shards) => Run(lab =>
     {
         var nodes = lab.Found(3, shards);
         lab.PutAll(nodes, "saved");
@@ -62,10 +61,16 @@ public sealed class SecondLifeScenarios
         Stop(nodes[..2]);
         lab.Sleep(3_000);
 
+        IOException? refusal = null;
+        RestoreInto("refused", lab, nodes[0], nodes);
+        nodes[0].Start(shards: 0, joins: false, [], reason => refusal = reason);
+        lab.Await("the refusal", () => refusal is not null);
+        Stop(nodes);
         RestoreAgain(lab, nodes);
 
-        Assert.NotEqual(nodes[2].Server!.Node.Incarnation, nodes[0].Server!.Node.Incarnation);
+        Assert.Contains("first stop the old ones", refusal!.Message, StringComparison.Ordinal);
         StaysAlone(lab, nodes);
+        Assert.NotEqual(nodes[2].Server!.Node.Incarnation, nodes[0].Server!.Node.Incarnation);
     });
 
     [Fact]
@@ -259,13 +264,18 @@ public sealed class SecondLifeScenarios
     {
         foreach (var node in nodes[..2])
         {
-            node.Directory = "again";
-            node.Run(platform =>
-                StoreBackup.RestoreAsync(lab.Backups, "backup", node.Options, MembersOf(nodes), platform.Disk));
+            RestoreInto("again", lab, node, nodes);
             node.Serve();
         }
 
         lab.PutAll(nodes[..2], "second");
+    }
+
+    private static void RestoreInto(string directory, OperatorLab lab, Machine node, Machine[] all)
+    {
+        node.Directory = directory;
+        node.Run(platform =>
+            StoreBackup.RestoreAsync(lab.Backups, "backup", node.Options, MembersOf(all), platform.Disk));
     }
 
     private static void StaysAlone(OperatorLab lab, Machine[] nodes)

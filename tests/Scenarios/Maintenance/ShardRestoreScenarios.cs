@@ -112,6 +112,6 @@ public sealed class ShardRestoreScenarios
         var parts = await StoreBackup.VerifyAsync(lab.Backups, "backup");
         var placement = new RestorePlacement(parts, MembersOf(all), copies);
         await StoreBackup.RestoreAsync(
-            lab.Backups, "backup", node.Options, MembersOf(all), platform.Disk, placement: placement);
+            lab.Backups, "backup", node.Options, MembersOf(all), platform.Disk, Bump, placement: placement);
     });
 }

@@ -8,7 +8,6 @@ using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server;

@@ -7,7 +7,7 @@ using Xunit;
 
 namespace RaftKv.SystemTests.Programs;
 
-/// <summary>Compiled programs in the samples of <see cref="ReleasedSimulator"/>.</summary>
+/// <summary>Compiled programs with the schedules of earlier releases.</summary>
 public sealed class ProgramReleaseTests
 {
     private static readonly string _program = Path.Combine(AppContext.BaseDirectory, "Programs.dll");

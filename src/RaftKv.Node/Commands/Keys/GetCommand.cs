@@ -9,7 +9,7 @@ internal static class GetCommand
     {
         var key = ClientOptions.Key();
         var printer = new ValuePrinter();
-        var command = new Command("get", "Print a key's value. Exit with 1 if the key is absent.") { key };
+        var command = new QuestionCommand("get", "Print a key's value. Exit with 1 if the key is absent.") { key };
         printer.AddTo(command);
         command.SetAction(async (parsed, cancellationToken) =>
         {
@@ -19,7 +19,7 @@ internal static class GetCommand
             JsonOutput.Print(parsed, JsonOutput.Pair(name, found));
             if (found is { } value)
                 return await printer.PrintAsync(name, value, parsed, cancellationToken)
-                    ? ExitCode.Good : ExitCode.Failed;
+                    ? ExitCode.Good : ExitCode.Usage;
             await parsed.InvocationConfiguration.Error.WriteLineAsync($"The key '{name}' is absent.");
             return ExitCode.Failed;
         });

@@ -16,7 +16,7 @@ internal static class SwapCommand
         var printer = new ValuePrinter();
         var expected = ClientOptions.TextOption("--expect", "TEXT", "The expected value.");
         var absent = new Option<bool>("--absent") { Description = "Expect that the key is absent." };
-        var command = new Command(
+        var command = new QuestionCommand(
             "cas", "Compare and swap: set a key's value if it is as expected. Otherwise print it and exit with 1.")
         {
             key,

@@ -14,7 +14,7 @@ internal static class TransactionCommand
             Description = "if KEY=VALUE !KEY ... then get:KEY put:KEY=VALUE append:KEY=VALUE delete:KEY ... else ...",
         };
         words.Validators.Add(result => ClientOptions.RequireText(result, "STEP"));
-        var command = new Command(
+        var command = new QuestionCommand(
             "txn", "Run a transaction. Exit with 0 if its conditions hold, otherwise with 1. !KEY: KEY is absent.")
         {
             words,

@@ -18,7 +18,8 @@ internal static class SnapshotCommand
 {
     private const string LastCopyWarning =
         "WARNING: Members have lost their files, and the rest is no majority. This backup has the newest state among "
-        + "the members that answer. It may lack writes if a member is down or was restarted. No old backup is deleted.";
+        + "the members that answer. It may lack writes if a member is down, or was restarted with its files. "
+        + "No old backup is deleted.";
 
     public static Command Create(ClientOptions options) => new("snapshot", "Back up a running cluster, and restore it.")
     {
@@ -94,7 +95,9 @@ internal static class SnapshotCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
+            var backup = Existing(parsed.GetValue(file)!);
+            // The JSON says the same as the text.
+            var output = JsonOutput.IsWanted(parsed) ? TextWriter.Null : parsed.InvocationConfiguration.Output;
             if (parsed.GetValue(ofMachine))
             {
                 JsonOutput.Print(parsed, await MachineBackups.VerifyAsync(backup, output, cancellationToken));

@@ -9,7 +9,7 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static class EtcdDirectory
 {
-    /// <summary>The name of the file that keeps etcd out. Backup scripts for etcd copy <c>member</c>, not this.</summary>
+    /// <summary>The file that keeps etcd out. Backup scripts for etcd copy <c>member</c>, not this.</summary>
     public const string GuardName = "proxy";
 
     /// <exception cref="UsageException">The directory has the data of etcd.</exception>
@@ -30,7 +30,7 @@ internal static class EtcdDirectory
         throw new UsageException(hasOwnData ? AdviceForBoth(directory, ofEtcd) : AdviceForMove(directory));
     }
 
-    /// <summary>Makes etcd refuse a directory that has data. It exits if it cannot open its proxy's directory.</summary>
+    /// <summary>Makes etcd refuse a directory. It exits if it cannot open its proxy's directory.</summary>
     public static void KeepEtcdOut(string directory)
     {
         var guard = Path.Combine(directory, GuardName);

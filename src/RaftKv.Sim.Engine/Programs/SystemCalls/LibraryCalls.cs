@@ -34,6 +34,9 @@ internal static unsafe class LibraryCalls
     public static int libc_fallocate(nint descriptor, int mode, long offset, long length) =>
         SystemError.Set(SystemError.InvalidArgument);
 
+    /// <summary>Nor has it hard links.</summary>
+    public static int libc_link(byte* file, byte* name) => SystemError.Set(SystemError.NotPermitted);
+
     /// <summary>It promises nothing about a crash, so it has no effect here.</summary>
     public static int libc_sync_file_range(nint descriptor, long offset, long length, uint flags) => 0;
 

@@ -3,7 +3,6 @@ using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Linearizability;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Checks;
 

@@ -7,7 +7,6 @@ using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Clients;
 

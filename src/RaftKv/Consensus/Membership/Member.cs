@@ -44,5 +44,5 @@ public readonly record struct Member(NodeId Id, string Address, MemberRole Role)
     public bool Equals(Member other) => (Id, Address, Role) == (other.Id, other.Address, other.Role);
 
     /// <inheritdoc/>
-    public override int GetHashCode() => HashCode.Combine(Id, Address, Role);
+    public override int GetHashCode() => Id.Value;
 }

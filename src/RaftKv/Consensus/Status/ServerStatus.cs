@@ -99,6 +99,9 @@ public sealed record ServerStatus(
     /// <summary>Whether the server has withdrawn from its cluster, and has its state only in memory.</summary>
     internal bool HasLostFiles { get; init; }
 
+    /// <summary>See <see cref="Raft.LastCopy"/>; none if the server does not say it.</summary>
+    internal SnapshotId LastCopy { get; init; }
+
     /// <summary>The incarnation of the cluster to which the server is bound; 0 if it is unknown.</summary>
     internal ulong Incarnation { get; init; }
 

@@ -15,7 +15,7 @@ public sealed record KvCompare(KvKey Key, ReadOnlyMemory<byte>? Expected)
 {
     /// <summary>Compares a key's value with an array; <see langword="null"/>: the key must be absent.</summary>
     [OverloadResolutionPriority(1)]
-    public KvCompare(KvKey key, IReadOnlyList<byte>? expected)
+    public KvCompare(KvKey key, byte[]? expected)
         : this(key, OptionalBytes.Of(expected))
     {
     }

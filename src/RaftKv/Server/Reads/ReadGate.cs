@@ -58,7 +58,7 @@ internal sealed class ReadGate(
         if (consistency != ReadConsistency.Stale)
             return replica.ReadAsync(byLease: consistency == ReadConsistency.Lease);
         // A cluster that began with a restore was never empty.
-        return replica.Raft.IsBlank
+        return replica.Raft.IsBlank || replica.Raft.HasCommittedAlone
             ? Task.FromResult(new ReadOutcome(ReadStatus.NoLeader, replica.Raft.Leader))
             : replica.ReadStaleAsync();
     }

@@ -55,7 +55,8 @@ internal sealed class ReplicaApplier<TResult>(
 
             Applied = entry.Index;
             _hashes.Applied(Applied, machine);
-            observer?.Applied(entry);
+            if (!raft.HasCommittedAlone)
+                observer?.Applied(entry);
             replica.Traces?.Applied(entry.Index);
             replica.Proposals.Applied(entry.Index, entry.Term, result);
             replica.Submissions.Applied(entry, result);

@@ -18,7 +18,9 @@ internal static partial class OwnFiles
     private const string Temporary =
         $@"(({Data}|blank)(\.[0-9]+)?|{Small}|{OfSalvage}|repair(\.tmp)?|values-[0-9]+|probe|member)\.tmp";
 
-    [GeneratedRegex($@"^(({OfSalvage})?({Data})|{Small}|{Temporary}|{NewStorage.Marker}|lock)\z")]
+    private const string Link = @"wal-[0-9]{16}\.keep";
+
+    [GeneratedRegex($@"^(({OfSalvage})?({Data})|{Link}|{Small}|{Temporary}|{NewStorage.Marker}|lock)\z")]
     private static partial Regex AnyName { get; }
 
     /// <summary>Whether a file is a node's own.</summary>

@@ -37,6 +37,9 @@ internal sealed class WriteAheadLog
     // After a roll has had to wait for its blank, each blank is begun as early as possible.
     private bool _hasWaitedForBlank;
 
+    // Whether Raft has written since a roll has asked for moves. The writes of a move have no token.
+    private bool _hasNewWrites;
+
     private WriteAheadLog(
         IDisk disk, StorageOptions options, StorageIdentity identity, LogRecovery recovery, SegmentWriter tail)
     {
@@ -133,6 +136,7 @@ internal sealed class WriteAheadLog
         if (group.Appended.Objection(write) is { } objection)
             throw new InvariantViolationException("storage order", $"{group.Id}: {objection}");
         _filling.Add(group, write);
+        _hasNewWrites |= write.Token != 0;
     }
 
     /// <summary>
@@ -218,8 +222,11 @@ internal sealed class WriteAheadLog
         // A blank that is too short for this batch serves the next roll.
         if (preparing is not null && !(prepared?.Length < leastBytes))
             _next = null;
-        if (prepared is null && !_blanks.FitWhole)
+        if (prepared is null && !_blanks.FitWhole && _hasNewWrites)
         {
+            // On a tight disk, each move may need a segment of its own. Moves that cause moves would never end.
+            _hasNewWrites = false;
+
             // A group that is not open flushes at once. That flush must find this one, and wait for it.
             await Task.Yield();
             AskIdleGroupsToMove();

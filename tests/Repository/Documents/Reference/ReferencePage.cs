@@ -40,6 +40,7 @@ internal static partial class ReferencePage
         ["/metrics"] = "The [metrics](#metrics), for Prometheus.",
         ["Good"] = "Success.",
         ["Failed"] = "An operation failed, a key is absent, or a node stopped because of a fault.",
+        ["NoAnswer"] = "`get`, `cas` or `txn` has got no answer.",
         ["Usage"] = "Wrong usage, options or input. A retry does not help.",
         ["Violation"] = "A property is violated, or the simulator failed.",
         ["WrongUsage"] = "Wrong usage, or a file that cannot be used.",

@@ -82,7 +82,7 @@ public sealed class EntryTests
 
     [Theory]
     [MemberData(nameof(All))]
-    public void A_restart_with_Founds_works_and_warns_in_the_log_and_the_status(Entry entry) => Rig.Run(async rig =>
+    public void A_restart_with_Founds_works(Entry entry) => Rig.Run(async rig =>
     {
         var lab = new EntryLab(rig, entry);
         await lab.FoundAsync();
@@ -91,24 +91,47 @@ public sealed class EntryTests
         await lab.StartAsync(1, FirstStart.Founds(lab.Founders));
         await lab.StartAsync(2, FirstStart.Refused);
         await lab.SettleAsync();
+        var before = lab[1].Applied;
         await lab.WriteAsync("value");
+        await lab.SettleAsync();
 
-        Assert.Contains(GroupFounding.RepeatedWarning, (await lab.StatusAsync(1)).Warnings);
-        Assert.DoesNotContain(GroupFounding.RepeatedWarning, (await lab.StatusAsync(2)).Warnings);
-        Assert.Single(rig.Lines, line => line.Event == "FoundsAgain");
+        Assert.True(lab[1].Applied > before);
+    });
+
+    /// <summary>The third founder has its data, but lacks the last write. The two would be a majority.</summary>
+    [Theory]
+    [MemberData(nameof(All))]
+    public void Founders_that_have_run_get_no_vote_with_new_directories(Entry entry) => Rig.Run(async rig =>
+    {
+        var lab = new EntryLab(rig, entry);
+        await lab.FoundAsync();
+        await lab.WriteAsync("value");
+        await rig.SleepAsync(TimeSpan.FromSeconds(2));
+        lab.Stop();
+        await lab.StartAsync(3, FirstStart.Refused);
+
+        lab.Directory = "second";
+        await lab.StartAsync(1, FirstStart.Founds(lab.Founders));
+        await lab.StartAsync(2, FirstStart.Founds(lab.Founders));
+        await rig.SleepAsync(TimeSpan.FromSeconds(5));
+
+        Assert.All([lab[1], lab[2]], wiped => Assert.Contains("knows that it has run", wiped.Fault));
+        Assert.Equal(NodeId.None, lab[3].Raft.Leader);
     });
 
     [Theory]
     [MemberData(nameof(All))]
-    public void A_lone_node_gets_no_warning_about_Founds(Entry entry) => Rig.Run(async rig =>
+    public void A_founder_that_is_late_still_joins(Entry entry) => Rig.Run(async rig =>
     {
-        var lab = new EntryLab(rig, entry, count: 1);
-        await lab.FoundAsync();
-        lab.Stop();
+        var lab = new EntryLab(rig, entry);
+        await lab.FoundAsync(1, 2);
+        await lab.WriteAsync("value");
+        await rig.SleepAsync(TimeSpan.FromSeconds(2));
 
-        await lab.StartAsync(1, FirstStart.Founds(lab.Founders));
+        await lab.FoundAsync(3);
 
-        Assert.DoesNotContain(GroupFounding.RepeatedWarning, (await lab.StatusAsync(1)).Warnings);
+        Assert.Null(lab[3].Fault);
+        await rig.UntilAsync(() => lab[3].Applied == lab[1].Applied, TimeSpan.FromSeconds(5));
     });
 
     [Theory]

@@ -153,6 +153,20 @@ public sealed class OwnGroupTests
         });
 
     [Fact]
+    public void The_number_of_a_deleted_group_is_free_only_after_a_restart() => Rig.Run(async rig =>
+    {
+        var node = NewNode(rig, 1);
+        await StartAsync(node, 0, Founds(1, 2));
+        await StartAsync(node, 1, Founds(1, 2));
+        await node.DeleteGroupAsync(new GroupId(1));
+
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => StartAsync(node, 1, Founds(1, 2)));
+
+        Assert.Contains("late messages", refusal.Message, StringComparison.Ordinal);
+        await StartAsync(Restart(rig, node), 1, Founds(1, 2));
+    });
+
+    [Fact]
     public void A_node_without_groups_forgets_its_fingerprint() => Rig.Run(async rig =>
     {
         var node = NewNode(rig, 1);

@@ -184,6 +184,10 @@ public sealed class FaultFalseAlarmTests
         links.ForEach(link => link.ExtraLatency = _timeout / 50);
         // Each value then makes a snapshot due, so the slow follower needs one.
         cluster.Configure(options => options with { Replica = options.Replica with { SnapshotEveryBytes = 10_000 } });
+        cluster.Configure(options => options.Address != slow.Name ? options : options with
+        {
+            Replica = options.Replica with { Raft = options.Replica.Raft with { ElectionPriority = 0 } },
+        });
         var hasSentSnapshot = false;
         run.World.Scheduler.CallbackEnded += _ =>
         {
@@ -274,7 +278,7 @@ public sealed class FaultFalseAlarmTests
     }
 
     [Fact]
-    public void An_interrupted_salvage_may_move_the_revision_twice()
+    public void An_interrupted_salvage_moves_the_revision_once()
     {
         var settings = _calm with
         {
@@ -300,9 +304,10 @@ public sealed class FaultFalseAlarmTests
 
         new SalvageProcedures(site, new BackupProcedures(site)).Salvage();
         site.Settle();
+        run.World.RunFor(_timeout);
 
         Assert.Null(run.World.Failure);
-        Assert.Equal(2, node.Server!.StateMachine.Revision / StoreBackup.UsualRevisionBump);
+        Assert.Equal(1, node.Server!.StateMachine.Revision / StoreBackup.UsualRevisionBump);
 
         void CrashAfterSnapshot(string change)
         {

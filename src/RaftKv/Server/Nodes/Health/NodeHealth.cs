@@ -92,7 +92,8 @@ internal sealed class NodeHealth : IDisposable
     public IReadOnlyList<string> Faults =>
     [
         .. _rules.Where(rule => !_sharedChecks.Contains(rule.Check)).Select(rule => rule.Fault())
-            .Prepend(_node.Files.Loss).Append(DiskFault).Append(WhyStoreIsFull).OfType<string>(),
+            .Prepend(_node.Files.Loss).Append(DiskFault ?? (StoresOnFullDisks > 0 ? WhyStoreIsFull : null))
+            .OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 

@@ -122,7 +122,7 @@ internal sealed class FounderGuard
         return new MissingStorageException(
             $"This member has a new directory, and the cluster knows that it has run: {witness}. Look for its data: is "
             + $"{advice.Directory} right, and the volume mounted? If the data is lost, the member must not vote again, "
-            + $"so move the new directory away. {advice.Replace} To begin anew with all members instead, first stop the "
-            + "old ones.");
+            + $"so move the new directory away. {advice.Replace} To begin anew with all members instead, first stop "
+            + "the old ones.");
     }
 }

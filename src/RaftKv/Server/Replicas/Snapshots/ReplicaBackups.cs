@@ -32,8 +32,16 @@ internal sealed class ReplicaBackups<TResult>(
             return null;
         if (raft.IsWithdrawn)
         {
+            if (snapshot == raft.LastCopy)
+            {
+                raft.CommitAlone();
+                replica.ScheduleTurn();
+            }
+
             _inMemory ??= new(replica, raft, machine, persister.ChunkBytes);
-            return snapshots.IsSaving ? null : await _inMemory.ReadAsync(snapshot, offset);
+            return snapshots.IsSaving || replica.Applied < snapshot.Index
+                ? null
+                : await _inMemory.ReadAsync(snapshot, offset);
         }
 
         if ((persister.NewestFullSnapshot?.Id.Index ?? LogIndex.Zero) < snapshot.Index)
