@@ -48,11 +48,9 @@ public enum FaultKinds
 
     /// <summary>
     /// Single messages of <see cref="World.SimNode.Send"/> are lost, repeated and delayed. Connections stay streams.
-    /// A <see cref="ScenarioTest"/> has this by default, but it is not part of <see cref="All"/>, nor of a complement
-    /// such as <c>~Disks</c>.
     /// </summary>
     Messages = 2048,
 
-    /// <summary>Everything but <see cref="Flushes"/>, <see cref="Stops"/> and <see cref="Messages"/>.</summary>
-    All = Partitions | Connections | Crashes | PowerLosses | Pauses | Disks | Clocks | Threads | Pieces,
+    /// <summary>Everything but <see cref="Flushes"/> and <see cref="Stops"/>.</summary>
+    All = Partitions | Connections | Crashes | PowerLosses | Pauses | Disks | Clocks | Threads | Pieces | Messages,
 }

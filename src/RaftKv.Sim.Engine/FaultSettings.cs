@@ -51,6 +51,14 @@ public sealed record FaultSettings
     /// <summary>Mean time between pauses of a process; zero: none.</summary>
     public TimeSpan PauseEvery { get; init; }
 
+    /// <summary>
+    /// True if a scenario's servers are also paused, and restarted quickly, just as a message arrives. That follows
+    /// <see cref="PauseEvery"/> and <see cref="CrashEvery"/>.
+    /// </summary>
+    [JsonInclude]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    internal bool AimsAtArrivals { get; init; }
+
     /// <summary>True if clocks run at different rates and wall clocks jump.</summary>
     public bool ClockFaults { get; init; }
 
@@ -88,15 +96,28 @@ public sealed record FaultSettings
     /// more bugs than a few of all kinds. In one seed of eight, nothing breaks.
     /// </summary>
     /// <param name="choose">The seed's random choices.</param>
-    /// <param name="allowed">
-    /// The kinds of faults that may occur. A mask with undefined bits, such as <c>~FaultKinds.Disks</c>, does not allow
-    /// <see cref="FaultKinds.Messages"/>.
-    /// </param>
+    /// <param name="allowed">The kinds of faults that may occur.</param>
     public static FaultSettings Draw(IDecisions choose, FaultKinds allowed = FaultKinds.All)
     {
         ArgumentNullException.ThrowIfNull(choose);
+        var (faults, isCalm) = DrawCommon(choose, allowed);
+        // These draws come last, so that a seed has the same other faults with and without them.
+        var messages = !isCalm && choose.Choose("kind", 2) == 1 ? MessageConditions.Draw(choose) : new();
+        return faults with
+        {
+            Messages = allowed.HasFlag(FaultKinds.Messages) ? messages : null,
+            AimsAtArrivals = choose.Choose("aim", 2) == 1,
+        };
+    }
+
+    /// <summary>Compiled programs send no single messages, and have aimed faults of their own.</summary>
+    internal static FaultSettings DrawForPrograms(IDecisions choose, FaultKinds allowed) =>
+        DrawCommon(choose, allowed).Faults;
+
+    private static (FaultSettings Faults, bool IsCalm) DrawCommon(IDecisions choose, FaultKinds allowed)
+    {
         var kinds = Enum.GetValues<FaultKinds>()
-            .Where(kind => int.IsPow2((int)kind) && FaultKinds.All.HasFlag(kind))
+            .Where(kind => int.IsPow2((int)kind) && FaultKinds.All.HasFlag(kind) && kind != FaultKinds.Messages)
             .Where(kind => allowed.HasFlag(kind) && choose.Choose("kind", 2) == 1)
             .Aggregate(FaultKinds.None, (all, kind) => all | kind);
         var isCalm = choose.Choose("calm", 8) == 0;
@@ -104,10 +125,7 @@ public sealed record FaultSettings
             kinds &= FaultKinds.Threads | FaultKinds.Pieces;
         var hasSlowDisks = (kinds & (FaultKinds.Disks | FaultKinds.PowerLosses)) != 0
             && choose.Choose("slow disks", 2) == 1;
-        // A complement has the bits of kinds that its author did not know. Its seeds must keep their faults.
-        var defined = Enum.GetValues<FaultKinds>().Aggregate((all, kind) => all | kind);
-        var allowsMessages = allowed.HasFlag(FaultKinds.Messages) && defined.HasFlag(allowed);
-        return new FaultSettings
+        var faults = new FaultSettings
         {
             FlushLatency = TimeSpan.FromMilliseconds(hasSlowDisks ? 8 : 1),
             Delivery = kinds.HasFlag(FaultKinds.Pieces) ? DeliveryMode.ByteStream : DeliveryMode.Ordered,
@@ -122,11 +140,8 @@ public sealed record FaultSettings
             DiskHangEvery = Every(FaultKinds.Disks, 6),
             ClockFaults = kinds.HasFlag(FaultKinds.Clocks),
             SwitchesThreads = kinds.HasFlag(FaultKinds.Threads),
-            // These draws come last, so that a seed has the same other faults with and without them.
-            Messages = !allowsMessages ? null
-                : !isCalm && choose.Choose("kind", 2) == 1 ? MessageConditions.Draw(choose)
-                : new MessageConditions(),
         };
+        return (faults, isCalm);
 
         TimeSpan Every(FaultKinds any, int seconds) =>
             (kinds & any) == 0 ? TimeSpan.Zero : TimeSpan.FromSeconds(seconds);

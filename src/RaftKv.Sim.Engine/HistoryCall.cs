@@ -1,5 +1,5 @@
 using RaftKv.Linearizability;
-using RaftKv.Sim.World;
+using RaftKv.Sim.Faults;
 
 namespace RaftKv.Sim;
 
@@ -13,8 +13,8 @@ public sealed class HistoryCall<TInput, TOutput>
 
     internal HistoryCall(
         ScenarioHistory<TInput, TOutput> history, Operation<TInput, TOutput> operation, string name,
-        Incident? incident) =>
-        (_history, Operation, Name, Incident) = (history, operation, name, incident);
+        RepeatedOperation.Running? origin) =>
+        (_history, Operation, Name, Origin) = (history, operation, name, origin);
 
     /// <summary>The request.</summary>
     public TInput Input => Operation.Input;
@@ -24,8 +24,8 @@ public sealed class HistoryCall<TInput, TOutput>
     /// <summary>The word that pairs the two lines of this call in the trace.</summary>
     internal string Name { get; }
 
-    /// <summary>The repeated operation that has made the call; null: none has, or nobody reads the trace.</summary>
-    internal Incident? Incident { get; }
+    /// <summary>The repeated operation that has made the call; null: none has.</summary>
+    internal RepeatedOperation.Running? Origin { get; }
 
     internal bool IsDiscarded { get; private set; }
 

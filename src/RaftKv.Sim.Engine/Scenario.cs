@@ -30,6 +30,14 @@ public abstract class Scenario
         init => Watchdog = Watchdog with { CpuLimit = value };
     }
 
+#pragma warning disable RS0030 // No world calls this.
+    /// <summary>
+    /// Receives the text with which <c>Run</c> and <c>Replay</c> say what they have run. The default is the console.
+    /// With xUnit, use <c>WriteLine</c> of the test's <c>ITestOutputHelper</c>.
+    /// </summary>
+    public Action<string> Print { get; init; } = Console.WriteLine;
+#pragma warning restore RS0030
+
     internal virtual Watchdog Watchdog { get; init; } = new() { LimitSetting = "Scenario.CpuLimit" };
 
     /// <summary>The name in schedule files.</summary>
@@ -43,6 +51,9 @@ public abstract class Scenario
 
     /// <summary>Whether simulated code has threads of its own, which it may block.</summary>
     internal virtual bool HasThreads => false;
+
+    /// <inheritdoc cref="WorldOptions.RunsUserCode"/>
+    internal virtual bool RunsUserCode => true;
 
     /// <summary>Whether <see cref="Command"/> can repeat a run from its seed alone, without a file.</summary>
     internal virtual bool ReplaysBySeed => true;
@@ -83,13 +94,41 @@ public abstract class Scenario
     /// <param name="firstSeed">The first seed.</param>
     /// <param name="lastSeed">The last seed.</param>
     /// <exception cref="ScenarioException">
-    /// A seed has failed or is undecided, a condition of <see cref="ScenarioRun.Sometimes"/> was never true, or no call
-    /// of a history has returned.
+    /// A seed has failed or is undecided, a condition of <see cref="ScenarioRun.Sometimes"/> was never true, or a kind
+    /// of operation or request has never got its answer.
     /// </exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 1000)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(lastSeed, firstSeed);
-        UnitTestSweep.Run(this, new SeedRange(firstSeed, lastSeed));
+        UnitTestSweep.Run(this, new SeedRange(firstSeed, lastSeed), TimeSpan.MaxValue);
+    }
+
+    /// <summary>
+    /// Runs new seeds until one fails or the time is over. The first seed is random, so each call tests other runs.
+    /// <see cref="Print"/> gets their range.
+    /// </summary>
+    /// <param name="timeLimit">The real time after which no further seed begins. At least one seed runs.</param>
+    /// <exception cref="ScenarioException">As for a range of seeds.</exception>
+    public void Run(TimeSpan timeLimit)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeLimit, TimeSpan.Zero);
+        UnitTestSweep.Run(this, UnitTestSweep.NewSeeds(), timeLimit);
+    }
+
+    /// <summary>Runs one seed once, on the calling thread, so that breakpoints hit only this run.</summary>
+    /// <param name="seed">The seed.</param>
+    /// <exception cref="ScenarioException">The seed has failed or is undecided.</exception>
+    public void Replay(ulong seed) => UnitTestSweep.Replay(ScheduleOf(seed));
+
+    /// <summary>Runs a saved schedule once, on the calling thread, so that breakpoints hit only this run.</summary>
+    /// <param name="schedule">The path of its file, such as the reduced run that a failure names.</param>
+    /// <exception cref="ScenarioException">The run has failed or is undecided.</exception>
+    /// <exception cref="IOException">The file cannot be read.</exception>
+    /// <exception cref="InvalidDataException">The file is no schedule of this scenario.</exception>
+    public void Replay(string schedule)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(schedule);
+        UnitTestSweep.Replay(ScheduleFile.Read(schedule, this).Schedule);
     }
 
     /// <summary>Another scenario whose schedule files this one's commands take, too; null if there is none.</summary>
@@ -116,7 +155,7 @@ public abstract class Scenario
     /// <summary>
     /// Whether a sweep runs a seed again with its trace, which must not change the run. Reports rely on that.
     /// </summary>
-    internal virtual bool IsReplayed(ulong seed) => false;
+    internal virtual bool IsReplayed(ulong seed) => RunsUserCode && seed % 1000 == 1;
 
     /// <summary>Whether a seed has a focus; null stands for any.</summary>
     internal bool HasFocus(ulong seed, string? focus) => focus is null || HasFocus(ScheduleOf(seed).Settings, focus);
@@ -144,6 +183,9 @@ public abstract class Scenario
     internal virtual SeedResult Execute(
         Schedule schedule, TextWriter? trace, EscapeDetector? escapes, bool recordsIncidents, Action<SimWorld>? prepare)
     {
+        // Without a detector, the steps of channels and their like would leave the world.
+        using var own = escapes is null && RunsUserCode ? new EscapeDetector() : null;
+        escapes ??= own;
         var run = new ScenarioRun(schedule, trace is not null, recordsIncidents, escapes);
         var scheduler = run.World.Scheduler;
         try
@@ -187,6 +229,8 @@ public abstract class Scenario
             {
                 scheduler.Fail(null, failure);
             }
+
+            run.CheckTasks();
         }
     }
 

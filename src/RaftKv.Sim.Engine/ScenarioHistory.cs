@@ -32,6 +32,9 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
 
     int IScenarioHistory.Unknown => _calls.Count(call => call.IsOpen);
 
+    IEnumerable<CallKind> IScenarioHistory.Kinds => _calls.Select(
+        call => new CallKind(call.Origin?.Name, CallKind.Of(call.Input), call.Operation.Outcome.IsKnown));
+
     /// <summary>
     /// Records that the calling node begins an operation. Call it before the node sends anything, and only once for
     /// all retries. Until <see cref="HistoryCall{TInput, TOutput}.Return"/>, its outcome is unknown: it may take
@@ -80,7 +83,7 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
         if (!trace.IsRecording)
             return;
         var outer = trace.Incident;
-        trace.Incident = call.Incident;
+        trace.Incident = call.Origin?.Incident;
         var text = _describe(call.Input, call.Operation.Outcome);
         scheduler.Remark(scheduler.Current, TraceKind.Client, $"{verb,-5} {call.Name} {text}");
         trace.Incident = outer;
@@ -95,6 +98,8 @@ internal interface IScenarioHistory
     int Returned { get; }
 
     int Unknown { get; }
+
+    IEnumerable<CallKind> Kinds { get; }
 
     /// <summary>Fails the run at the first impossible answer, if there is one.</summary>
     void Judge();

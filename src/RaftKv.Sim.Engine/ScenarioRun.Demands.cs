@@ -15,16 +15,20 @@ public sealed partial class ScenarioRun
     private readonly List<IScenarioHistory> _histories = [];
     private readonly OrderedDictionary<string, bool> _isReached = [];
     private readonly OrderedDictionary<string, Func<bool>> _unreached = [];
+    private readonly List<Action> _invariants = [];
+    private readonly List<Expectation> _expectations = [];
+    private readonly HashSet<string> _unanswered = [];
     private IReadOnlyList<WrongCall> _contradiction = [];
     private long? _impossibleAnswerTicks;
     private long? _waitStartTicks;
+    private string? _unseenDiskError;
     private bool _watchesConditions;
     private int _calls;
     private int _lastingPartitions;
 
     /// <summary>
     /// Creates a history that must be linearizable. The run checks it when the scenario has ended, and fails at the
-    /// first impossible answer. A sweep in which no call returns fails, too.
+    /// first impossible answer. A sweep fails, too, if some kind of call never returns.
     /// </summary>
     /// <param name="model">How the object behaves if its operations run one at a time.</param>
     public ScenarioHistory<TInput, TOutput> History<TState, TInput, TOutput>(IModel<TState, TInput, TOutput> model)
@@ -37,6 +41,46 @@ public sealed partial class ScenarioRun
         _histories.Add(history);
         return history;
     }
+
+    /// <summary>
+    /// Demands that a condition is true after every step from now on, and when the scenario has ended.
+    /// </summary>
+    /// <param name="property">The name in failures, such as "at most one node leads a term".</param>
+    /// <param name="condition">Is asked after each callback of a node. It must change nothing.</param>
+    /// <param name="details">Describes the state of the system for the failure; null: nothing does.</param>
+    public void Always(string property, Func<bool> condition, Func<string>? details = null)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(property);
+        ArgumentNullException.ThrowIfNull(condition);
+        NoteCheck(property);
+        _invariants.Add(Ask);
+        World.Scheduler.CallbackEnded += _ => Ask();
+
+        void Ask()
+        {
+            if (World.Failure is null && !condition())
+                Fail(property, details?.Invoke() ?? "it is not true after this step");
+        }
+    }
+
+    /// <summary>
+    /// Says that some operations are meant never to return. Otherwise a sweep fails if none of them does.
+    /// </summary>
+    /// <param name="operation">
+    /// The name that <see cref="Repeat"/> got, or the kind of a call that the failure names.
+    /// </param>
+    public void AllowUnanswered(string operation)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(operation);
+        _unanswered.Add(operation);
+    }
+
+    /// <summary>
+    /// Says that some requests are meant to get no answer. Otherwise a sweep fails if a node gets them and never serves
+    /// them, or if no reply has the type that the asking node waits for.
+    /// </summary>
+    /// <typeparam name="TRequest">The type of the requests, or a base type.</typeparam>
+    public void AllowUnanswered<TRequest>() => World.Network.Requests.Unanswered.Add(typeof(TRequest));
 
     /// <summary>
     /// Runs the world until a condition is true, and fails the seed if that takes too long. Call it after
@@ -156,6 +200,9 @@ public sealed partial class ScenarioRun
     internal void NoteReached(string name, bool isReached) =>
         _isReached[name] = isReached || _isReached.GetValueOrDefault(name);
 
+    /// <summary>Records what compiled programs have tried. A user's scenario gets its expectations by itself.</summary>
+    internal void NoteExpectation(Expectation expectation) => _expectations.Add(expectation);
+
     /// <summary>Returns the word that pairs the two lines of a history's call in the trace.</summary>
     internal string NameNextCall() => $"#{++_calls}";
 
@@ -177,11 +224,61 @@ public sealed partial class ScenarioRun
         if (World.Failure is not null)
             return;
         AskConditions();
+        foreach (var ask in _invariants)
+            ask();
+        // A shared object explains wrong answers, too.
+        World.Network.Sent?.CheckAll();
+        if (World.Failure is not null)
+            return;
         foreach (var history in _histories)
         {
             NoteCheck(LinearizabilityCheck.Property);
             history.Judge();
         }
+    }
+
+    /// <summary>
+    /// Looks for exceptions that nobody has seen. One that is older than another failure may be its cause.
+    /// </summary>
+    internal void CheckTasks()
+    {
+        if (World.Scheduler.Tasks is not { } tasks)
+            return;
+        World.Scheduler.FailIfFirst(tasks.FindFailure());
+        if (World.Failure is { } failure && tasks.FindDiskError() is { } error && error.AtTicks < failure.AtTicks)
+            _unseenDiskError =
+                $"; before that, on {error.Node} at {Seconds.Moment(error.AtTicks)}, {error.Cause.Message}";
+    }
+
+    /// <summary>
+    /// Each named operation that begins must end in some seed, and each kind of call must return in some.
+    /// </summary>
+    private IEnumerable<Expectation> Expectations()
+    {
+        var calls = _histories.SelectMany(history => history.Kinds).Where(call => !IsExcused(call.Operation))
+            .Distinct().ToArray();
+        foreach (var named in _operations.Where(each => each.Begun > 0).GroupBy(each => each.Name))
+        {
+            var own = Array.FindAll(calls, call => call.Operation == named.Key);
+            // An operation may go on for ever after its calls have returned.
+            if (own.Length > 0)
+                yield return Returns($"a call of \"{named.Key}\" returns", named.Key, own);
+            else if (!IsExcused(named.Key))
+                yield return new($"the operation \"{named.Key}\" ends", named.Any(each => each.Ended > 0) ? null
+                    : $"its task never completes. {Excuse(named.Key)}");
+        }
+
+        var withKind = calls.Where(call => call.Kind is not null && !IsExcused(call.Kind));
+        foreach (var kind in withKind.GroupBy(call => call.Kind!))
+            yield return Returns(CallKind.PropertyOf(kind.Key), kind.Key, kind);
+
+        bool IsExcused(string? name) => name is not null && _unanswered.Contains(name);
+
+        static string Excuse(string name) => $"If you mean that, call run.{nameof(AllowUnanswered)}(\"{name}\").";
+
+        static Expectation Returns(string property, string name, IEnumerable<CallKind> calls) => new(
+            property, calls.Any(call => call.HasReturned) ? null
+                : $"the history has none of their answers. Does the test call Return? {Excuse(name)}");
     }
 
     private SeedResult WithDemands(SeedResult result)
@@ -196,6 +293,9 @@ public sealed partial class ScenarioRun
         return result with
         {
             Assertions = _isReached,
+            Expectations = _schedule.Scenario.RunsUserCode
+                ? [.. World.Network.Requests.Expectations(), .. Expectations()]
+                : _expectations,
             Contradiction = _contradiction,
             WaitStartTicks = _waitStartTicks,
             Operations = hasHistory ? _histories.Sum(history => history.Calls) : result.Operations,

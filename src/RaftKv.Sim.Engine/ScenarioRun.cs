@@ -8,6 +8,11 @@ namespace RaftKv.Sim;
 /// <summary>One run of a <see cref="Scenario"/>: a world, with the faults and operations of a schedule.</summary>
 public sealed partial class ScenarioRun
 {
+    /// <summary>
+    /// Code may await a task late, after a wait that a fault prolongs. Faults last a few time scales.
+    /// </summary>
+    private const int TimeScalesToAwait = 20;
+
     private readonly Schedule _schedule;
     private readonly List<RepeatedOperation> _operations = [];
     private readonly List<FaultInjector> _injectors = [];
@@ -22,7 +27,13 @@ public sealed partial class ScenarioRun
             Network = schedule.Scenario.NetworkOf(schedule.Settings),
             RecordsTrace = recordsTrace || schedule.Until is not null,
             EscapeDetector = escapes,
-        });
+            RunsUserCode = schedule.Scenario.RunsUserCode,
+        })
+        {
+            HasScenario = true,
+        };
+        World.Scheduler.Tasks?.Root = this;
+        World.Scheduler.Tasks?.Grace = Faults.TimeScale * TimeScalesToAwait;
         World.Trace.States = recordsTrace ? [] : null;
         World.Network.Describe = PayloadText.Of;
         World.Scheduler.Until = schedule.Until;
@@ -131,7 +142,7 @@ public sealed partial class ScenarioRun
 
         foreach (var node in World.Nodes.Where(node => node.Generation == 0))
             node.Start();
-        Inject([.. GeneralFaults(servers), .. _operations]);
+        Inject([.. GeneralFaults(servers), .. ArrivalFaults.Of(World, servers, Faults), .. _operations]);
         World.RunFor(Faults.Duration);
         Repair(servers);
     }
@@ -219,7 +230,7 @@ public sealed partial class ScenarioRun
             Verdict = failure is not null ? SeedVerdict.Failed
                 : Undecided is not null ? SeedVerdict.Undecided
                 : SeedVerdict.Passed,
-            Violation = failure?.ToString() ?? Undecided,
+            Violation = failure is null ? Undecided : $"{failure}{_unseenDiskError}",
             Property = failure?.Property,
             Exception = failure?.Cause is { } cause and not InvariantViolationException ? $"{cause}" : null,
             FailedAtTicks = failure?.AtTicks,
@@ -238,9 +249,6 @@ public sealed partial class ScenarioRun
             Operations = _operations.Sum(operation => operation.Begun),
             UnknownOperations = _operations.Sum(operation => operation.Begun - operation.Ended),
             SimulatedTime = World.Now,
-            HasMessageFaults = World.Network.HasDatagrams
-                ? Faults.Messages is not null || Faults.Delivery == DeliveryMode.Adversarial
-                : null,
         };
         result = WithDemands(result);
         return CompleteResult?.Invoke(result) ?? result;

@@ -30,11 +30,8 @@ public sealed class ScenarioTest : Scenario
         _scenario = scenario;
     }
 
-    /// <summary>
-    /// The kinds of faults that seeds draw from. The default is <see cref="FaultKinds.All"/> and
-    /// <see cref="FaultKinds.Messages"/>.
-    /// </summary>
-    public FaultKinds Faults { get; init; } = FaultKinds.All | FaultKinds.Messages;
+    /// <summary>The kinds of faults that seeds draw from. The default is <see cref="FaultKinds.All"/>.</summary>
+    public FaultKinds Faults { get; init; } = FaultKinds.All;
 
     /// <summary>
     /// The time in which the system notices a failure, such as its election timeout. A partition, a pause or a crash

@@ -39,6 +39,7 @@ internal abstract class Lab
         {
             Network = network ?? new NetworkOptions { Mode = DeliveryMode.Adversarial },
             RecordsTrace = _traceFile is not null,
+            RunsUserCode = false,
         });
         Network = new LabNetwork(World.Network, servers);
         Choose = World.Decisions.Stream(Concern.Workload, lane: -1);

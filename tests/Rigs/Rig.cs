@@ -15,7 +15,7 @@ internal sealed class Rig
 
     private Rig(ulong seed, string host)
     {
-        World = new SimWorld(seed);
+        World = new SimWorld(seed, new WorldOptions { RunsUserCode = false });
         Host = World.AddNode(host, _ => { });
         var step = TimeSpan.FromMicroseconds(50);
         Host.DiskFaults.MeanLatency = step;

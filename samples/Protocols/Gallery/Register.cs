@@ -59,6 +59,32 @@ public sealed class Register(bool writesBack)
         }
     }
 
+    /// <summary>Sets up the one situation that shows the mistake, whatever the timing of the protocol is.</summary>
+    public void ReadAfterPartialWrite(ScenarioRun run)
+    {
+        var replicas = run.World.AddNodes("replica", 3, RunReplicaAsync);
+        var client = run.World.AddNodes("client", 1)[0];
+        foreach (var node in run.World.Nodes)
+            node.Start();
+        int? first = null, second = null;
+
+        Step(reaches: [replicas[0]], () => StoreAsync(client, replicas, new Stamped(Round: 1, Value: 1)));
+        Step(reaches: [replicas[0], replicas[1]], async () => first = await ReadAsync(client, replicas));
+        Step(reaches: [replicas[1], replicas[2]], async () => second = await ReadAsync(client, replicas));
+
+        if ((first, second) != (1, 1))
+            run.Fail("both reads see the write", $"they return {first} and {second}");
+
+        void Step(SimNode[] reaches, Func<Task> operation)
+        {
+            run.World.Heal();
+            run.World.Partition([client], replicas.Except(reaches));
+            run.World.RunFor(TimeSpan.FromSeconds(10));
+            client.Post(async () => await operation());
+            run.World.RunFor(TimeSpan.FromSeconds(10));
+        }
+    }
+
     private static async Task RunReplicaAsync(SimNode node, NodePlatform platform)
     {
         var journal = await Journal.OpenAsync<Stamped>(platform.Disk);

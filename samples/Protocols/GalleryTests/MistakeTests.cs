@@ -32,6 +32,16 @@ public sealed class MistakeTests
     [MemberData(nameof(Names))]
     public void CorrectFormPasses(string name) => new ScenarioTest(Protocols.All[name](false)).Run(1, 200);
 
+    [Fact]
+    public void ScriptFindsTheMistakeOfTheRegisterInEverySeed()
+    {
+        var test = new ScenarioTest(new Register(writesBack: false).ReadAfterPartialWrite) { Faults = FaultKinds.None };
+
+        var sweep = Run(test, "sweep", "--seeds", "1..10", "--reports", "0");
+
+        Assert.Equal(10, Regex.Count(sweep, "both reads see the write: they return 1 and 0"));
+    }
+
     private static string Run(Scenario scenario, params string[] command)
     {
         using var output = new StringWriter();

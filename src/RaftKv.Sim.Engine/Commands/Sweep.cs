@@ -33,18 +33,21 @@ internal sealed class Sweep(
     private readonly OrderedDictionary<string, long> _faults = [];
     private readonly Dictionary<string, long> _restarts = [];
     private readonly SortedDictionary<string, int> _assertions = new(StringComparer.Ordinal);
+    private readonly SortedDictionary<string, ExpectationCount> _expectations = new(StringComparer.Ordinal);
     private IReadOnlyList<DeploymentCount>? _deployments;
     private ulong _begun;
     private ulong _ended;
     private TimeSpan _cpuElsewhere;
     private double? _longestWait;
     private long _timedCalls;
-    private bool? _hasMessageFaults;
     private bool _hasStuckSeed;
     private ExceptionDispatchInfo? _problem;
 
     /// <summary>Says which seeds of the range run; the others are skipped.</summary>
     public Func<ulong, bool> Includes { get; init; } = _ => true;
+
+    /// <summary>Whether the first seed runs even if the time limit is over by then.</summary>
+    public bool InsistsOnOneSeed { get; init; }
 
     public int Finished { get; private set; }
     public int Failed { get; private set; }
@@ -87,7 +90,7 @@ internal sealed class Sweep(
         Situations = new(_situations),
         Faults = new(_faults),
         Assertions = _assertions.Count == 0 ? null : new(_assertions),
-        HasMessageFaults = _hasMessageFaults,
+        Expectations = _expectations.Count == 0 ? null : new(_expectations),
         Restarts = SweepResult.Sum(_restarts),
         Deployments = _deployments,
         Range = range,
@@ -196,7 +199,8 @@ internal sealed class Sweep(
         lock (_lock)
         {
             // Each stuck seed keeps a processor busy until the process ends.
-            var isOver = Wall >= timeLimit || IsInterrupted || Failed >= stopAfter || _hasStuckSeed;
+            var isLate = Wall >= timeLimit && !(InsistsOnOneSeed && _begun == 0);
+            var isOver = isLate || IsInterrupted || Failed >= stopAfter || _hasStuckSeed;
             return isOver || _begun >= _shard.SeedsIn(range) ? null : _shard.Seed(range, _begun++);
         }
     }
@@ -221,8 +225,8 @@ internal sealed class Sweep(
             _restarts[type] = _restarts.GetValueOrDefault(type) + count;
         foreach (var (name, wasTrue) in result.Assertions)
             _assertions[name] = _assertions.GetValueOrDefault(name) + (wasTrue ? 1 : 0);
-        if (result.HasMessageFaults is { } hasFaults)
-            _hasMessageFaults = hasFaults || _hasMessageFaults == true;
+        foreach (var (name, problem) in result.Expectations)
+            new ExpectationCount(Seeds: 1, problem).AddTo(_expectations, name);
         if (result.Deployments.Count > 0)
             _deployments = DeploymentCount.Sum(result.Deployments.Concat(_deployments ?? []));
         _cpuElsewhere += result.CpuElsewhere;

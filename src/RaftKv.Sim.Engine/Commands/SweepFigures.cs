@@ -5,9 +5,6 @@ namespace RaftKv.Sim.Commands;
 /// <summary>The lines above the verdict of a sweep: what was simulated, which faults struck, and the cost.</summary>
 internal static class SweepFigures
 {
-    public const string NoMessageFaults =
-        "no seed loses or repeats single messages: add FaultKinds.Messages to the kinds of faults";
-
     private const int Columns = 80;
     private const int LabelColumns = 12;
 
@@ -17,7 +14,6 @@ internal static class SweepFigures
     [
         .. Wrap("Simulated", Simulated(sweep)),
         .. Wrap("Faults", Faults(sweep)),
-        .. Wrap("Note", sweep.HasMessageFaults == false ? [NoMessageFaults] : []),
         .. Wrap("Waited", LongestWait(sweep)),
         .. Restarts(sweep.Restarts),
         .. Deployments(sweep.Deployments),

@@ -78,6 +78,7 @@ internal static partial class SweepReport
             $"UNDECIDED: {Count(sweep.Unrun, "seed")} did not run within the time limit; the other {sweep.Seeds} "
             + "passed.",
         { MissedDeployment: { } missed } => $"FAILED: {missed}",
+        { Missed.Count: > 0 } => $"FAILED: {string.Join(' ', sweep.Missed.Select(each => each.Text))}",
         { NeverTrue.Count: > 0 } =>
             $"FAILED: none of {Count(sweep.Seeds, "seed")} made \"{string.Join("\" or \"", sweep.NeverTrue)}\" true.",
         _ => $"PASSED: {Count(sweep.Seeds, "seed")}, no property violated.",

@@ -22,7 +22,7 @@ internal sealed record SweepResult
         { Failed: > 0 } => SeedVerdict.Failed,
         { Seeds: 0 } => SeedVerdict.Undecided,
         { Undecided: > 0 } or { Unrun: > 0 } or { IsInterrupted: true } => SeedVerdict.Undecided,
-        { NeverTrue.Count: > 0 } or { MissedDeployment: not null } => SeedVerdict.Failed,
+        { NeverTrue.Count: > 0 } or { Missed.Count: > 0 } or { MissedDeployment: not null } => SeedVerdict.Failed,
         _ => SeedVerdict.Passed,
     };
 
@@ -69,9 +69,11 @@ internal sealed record SweepResult
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public OrderedDictionary<string, int>? Assertions { get; init; }
 
-    /// <summary>Whether a seed that sent single messages had faults for them; null: no seed has sent any.</summary>
+    /// <summary>
+    /// What the seeds have tried, and whether any has achieved it; null: nothing.
+    /// </summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
-    public bool? HasMessageFaults { get; init; }
+    public OrderedDictionary<string, ExpectationCount>? Expectations { get; init; }
 
     /// <summary>How often programs were started again after an exception, by its type; null: never.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
@@ -87,6 +89,18 @@ internal sealed record SweepResult
     [JsonIgnore]
     public IReadOnlyList<string> NeverTrue =>
         [.. (Assertions ?? []).Where(each => each.Value == 0).Select(each => each.Key)];
+
+    /// <summary>
+    /// The expectations that no seed has met. Those of requests come first, because they cause the others.
+    /// </summary>
+    [JsonIgnore]
+    public IReadOnlyList<(string Name, string Text)> Missed =>
+    [
+        .. from each in Expectations ?? []
+           where each.Value.IsMissed
+           orderby each.Key.StartsWith("a call ", StringComparison.Ordinal)
+           select (each.Key, $"{each.Key}: this was never true in {each.Value.Seeds} seeds; {each.Value.Problem}"),
+    ];
 
     /// <summary>The first and the last seed of the whole sweep.</summary>
     public required SeedRange Range { get; init; }
@@ -131,6 +145,9 @@ internal sealed record SweepResult
             .Except(shards.Select(shard => shard.Shard));
         OrderedDictionary<string, int> assertions = new(shards.SelectMany(shard => shard.Assertions ?? [])
             .AggregateBy(pair => pair.Key, 0, (sum, pair) => sum + pair.Value));
+        SortedDictionary<string, ExpectationCount> expectations = new(StringComparer.Ordinal);
+        foreach (var (name, count) in shards.SelectMany(shard => shard.Expectations ?? []))
+            count.AddTo(expectations, name);
         return new SweepResult
         {
             Seeds = shards.Sum(shard => shard.Seeds),
@@ -157,7 +174,7 @@ internal sealed record SweepResult
             Faults = new(shards.SelectMany(shard => shard.Faults).GroupBy(pair => pair.Key)
                 .Select(group => KeyValuePair.Create(group.Key, group.Sum(pair => pair.Value)))),
             Assertions = assertions.Count == 0 ? null : assertions,
-            HasMessageFaults = shards.Max(shard => shard.HasMessageFaults),
+            Expectations = expectations.Count == 0 ? null : new(expectations),
             Restarts = Sum(shards.SelectMany(shard => shard.Restarts ?? [])),
             Deployments = DeploymentCount.Sum(shards.SelectMany(shard => shard.Deployments ?? [])),
             Range = first.Range,

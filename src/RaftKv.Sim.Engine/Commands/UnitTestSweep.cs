@@ -5,7 +5,7 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Commands;
 
-/// <summary>The sweep of <see cref="Scenario.Run"/>, which throws what the command would print.</summary>
+/// <summary>The sweep of <see cref="Scenario.Run(ulong, ulong)"/>, which throws what the command would print.</summary>
 internal static class UnitTestSweep
 {
     private const int MostSteps = 12;
@@ -13,25 +13,59 @@ internal static class UnitTestSweep
     /// <summary>Somebody waits for a red test, so its report gets less time than that of a sweep.</summary>
     private static readonly TimeSpan _reportTime = TimeSpan.FromSeconds(15);
 
-    public static void Run(Scenario scenario, SeedRange seeds)
+    /// <summary>Seeds that no test with a fixed range runs.</summary>
+    public static SeedRange NewSeeds() =>
+        SeedRange.Endless with { First = (ulong)Random.Shared.NextInt64(1_000_000, 1_000_000_000_000) };
+
+    public static void Run(Scenario scenario, SeedRange seeds, TimeSpan timeLimit)
     {
         var sweep = new Sweep(
             () => new LocalRunner(scenario.ScheduleOf)
             {
                 AlsoRepeats = seed => seed == seeds.First || RepeatedSeeds.Includes(seed),
             },
-            seeds, Environment.ProcessorCount, TimeSpan.MaxValue, stopAfter: 1);
+            seeds, Environment.ProcessorCount, timeLimit, stopAfter: 1)
+        {
+            InsistsOnOneSeed = true,
+        };
         sweep.Run(progress: null);
+        var (all, ran) = (sweep.Result, seeds with { Last = seeds.First + (ulong)sweep.Finished - 1 });
         if (sweep.NotPassed.OrderBy(each => each.Verdict != SeedVerdict.Failed).FirstOrDefault() is { } result)
         {
             var lines = Describe(scenario.ScheduleOf(result.Seed), result);
             throw new ScenarioException(result.Seed, result.Property, string.Join('\n', lines));
         }
 
-        if (sweep.Result.NeverTrue is [var name, ..])
-            throw new ScenarioException(null, name, $"{name}: this was never true in the seeds {seeds}");
-        if (sweep.Result.HasMessageFaults == false)
-            UserTerminal.WriteLine($"Note: {SweepFigures.NoMessageFaults}");
+        if (all.Missed is [var (missed, _), ..])
+            throw new ScenarioException(null, missed, string.Join('\n', all.Missed.Select(each => each.Text)));
+        if (all.NeverTrue is [var name, ..])
+            throw new ScenarioException(null, name, $"{name}: this was never true in the seeds {ran}");
+        var figures = SweepFigures.Of(all, SituationDetail.None);
+        scenario.Print(string.Join('\n', [$"Seeds       {ran}", .. figures, SweepReport.Verdict(all)]));
+    }
+
+    /// <summary>Runs a schedule once, on this thread and without a watchdog, so that a debugger can stop it.</summary>
+    public static void Replay(Schedule schedule)
+    {
+        // A scenario's own code sees no context in a sweep, either.
+        var context = SynchronizationContext.Current;
+        SynchronizationContext.SetSynchronizationContext(null);
+        SeedResult result;
+        try
+        {
+            result = (schedule with { IsWatched = false }).Run();
+        }
+        finally
+        {
+            SynchronizationContext.SetSynchronizationContext(context);
+        }
+
+        if (result.Verdict != SeedVerdict.Passed)
+            throw new ScenarioException(result.Seed, result.Property, string.Join('\n', Headline(result)));
+        using var text = new StringWriter { NewLine = "\n" };
+        text.WriteLine($"{schedule.Name} passed");
+        ScheduleArgument.ExplainPass(schedule, text);
+        schedule.Scenario.Print($"{text}".TrimEnd());
     }
 
     private static IEnumerable<string> Describe(Schedule schedule, SeedResult result)
@@ -66,13 +100,19 @@ internal static class UnitTestSweep
     private static IEnumerable<string> Message(SeedResult run, string[] details, string? file = null)
     {
         var seed = run.Seed;
-        yield return $"seed {seed} {run.Verdict.ToString().ToLowerInvariant()}: {run.Violation}";
+        // Only a sweep runs a seed several times, and compares the runs.
+        var repeat = run is { Property: RepeatedSeeds.Property, FailedAtTicks: null }
+            ? $"{nameof(Scenario.Run)}({seed}, {seed})"
+            : $"{nameof(Scenario.Replay)}({(file is null ? $"{seed}" : Literal(file))})";
+        var trace = AsCall(["replay", file ?? $"{seed}", "--trace"]);
+        return [.. Headline(run), .. details, $"To repeat it, call {repeat}. To print its trace, call {trace}."];
+    }
+
+    private static IEnumerable<string> Headline(SeedResult run)
+    {
+        yield return $"seed {run.Seed} {run.Verdict.ToString().ToLowerInvariant()}: {run.Violation}";
         if (run.Exception is { } exception)
             yield return exception;
-        foreach (var line in details)
-            yield return line;
-        yield return $"To repeat it, call {nameof(Scenario.Run)}({seed}, {seed}). "
-            + $"To print its trace, call {AsCall(["replay", file ?? $"{seed}", "--trace"])}.";
     }
 
     private static IEnumerable<string> Steps(IReadOnlyList<ScheduleFile.Line> incidents, SeedResult reduced)
@@ -103,9 +143,8 @@ internal static class UnitTestSweep
     }
 
     /// <summary>A test has no command line, so it gets each command as C#.</summary>
-    private static string AsCall(string[] arguments)
-    {
-        var literals = arguments.Select(each => $"\"{each.Replace(@"\", @"\\").Replace("\"", "\\\"")}\"");
-        return $"{nameof(Scenario.RunCommandLine)}([{string.Join(", ", literals)}])";
-    }
+    private static string AsCall(string[] arguments) =>
+        $"{nameof(Scenario.RunCommandLine)}([{string.Join(", ", arguments.Select(Literal))}])";
+
+    private static string Literal(string text) => $"\"{text.Replace(@"\", @"\\").Replace("\"", "\\\"")}\"";
 }

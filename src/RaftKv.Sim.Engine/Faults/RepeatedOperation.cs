@@ -9,10 +9,12 @@ internal sealed class RepeatedOperation(
     Func<NodePlatform, IDecisions, Task> operation)
     : RepeatingFaults(world, meanInterval, lane)
 {
-    /// <summary>The operation to which the running code belongs, if the trace is recorded.</summary>
-    private static readonly AsyncLocal<Traced?> _current = new();
+    /// <summary>The operation to which the running code belongs.</summary>
+    private static readonly AsyncLocal<Running?> _current = new();
 
     private readonly int _lane = lane.Number;
+
+    public string Name => name;
 
     public int Begun { get; private set; }
 
@@ -26,11 +28,11 @@ internal sealed class RepeatedOperation(
     public static bool IsCallOfHistory(string name) => name.StartsWith('#');
 
     /// <summary>Notes that the running operation makes a call of a history, which tells its outcome.</summary>
-    /// <returns>The incident of that operation; null if none runs.</returns>
-    public static Incident? Claim()
+    /// <returns>That operation; null if none runs.</returns>
+    public static Running? Claim()
     {
         _current.Value?.HasCall = true;
-        return _current.Value?.Incident;
+        return _current.Value;
     }
 
     protected override void Strike()
@@ -47,15 +49,15 @@ internal sealed class RepeatedOperation(
         World.Trace.Incident = incident;
         scheduler.Record(scheduler.Current, TraceKind.Client, _lane, number, $"calls {_lane}.{number} {name}");
         World.Trace.Incident = null;
-        var traced = _current.Value = World.Trace.IsRecording ? new Traced(incident) : null;
+        var running = _current.Value = new Running(name, incident);
         await operation(node.Platform!, choose);
         Ended++;
         // After a timeout, "done" would read as a success.
-        var verb = traced is { HasCall: true } ? "ends " : "done ";
+        var verb = running.HasCall ? "ends " : "done ";
         scheduler.Record(scheduler.Current, TraceKind.Client, _lane, -number, $"{verb} {_lane}.{number} {name}");
     }
 
-    private sealed record Traced(Incident? Incident)
+    internal sealed record Running(string Name, Incident? Incident)
     {
         public bool HasCall { get; set; }
     }

@@ -3,7 +3,7 @@ namespace RaftKv.Sim.Programs;
 /// <summary>The names of <see cref="FaultKinds"/> on the command line.</summary>
 internal static class FaultNames
 {
-    /// <summary>The default, and the meaning of <c>all</c>. <see cref="FaultKinds.All"/> cannot change.</summary>
+    /// <summary>The default, and the meaning of <c>all</c>.</summary>
     public const FaultKinds Usual = FaultKinds.All | FaultKinds.Stops;
 
     private static readonly (string Name, FaultKinds Kind)[] _names =

@@ -33,6 +33,8 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
 
     internal override bool HasThreads => true;
 
+    internal override bool RunsUserCode => false;
+
     internal override bool ReplaysBySeed => false;
 
     /// <summary>Only calm seeds judge the requests of a deployment, so each hundred begins with some.</summary>
@@ -51,7 +53,7 @@ internal sealed class ProgramScenario(ProgramOptions options, string command = "
 
     protected override ScenarioSettings Draw(IDecisions choose)
     {
-        var faults = FaultSettings.Draw(choose, options.Faults) with { Duration = options.Duration };
+        var faults = FaultSettings.DrawForPrograms(choose, options.Faults) with { Duration = options.Duration };
         faults = MessageStalls.MakeRoom(faults, choose);
         return new() { Faults = StopFaults.AddTo(faults, options.Faults, choose) };
     }

@@ -81,8 +81,8 @@ internal sealed record SeedResult
     /// <summary>The conditions that must be true in some seed, and whether each was in this one.</summary>
     public OrderedDictionary<string, bool> Assertions { get; init; } = [];
 
-    /// <summary>Whether the settings allow faults of single messages; null if the run has sent none.</summary>
-    public bool? HasMessageFaults { get; init; }
+    /// <summary>What the scenario has tried, and must achieve in some seed.</summary>
+    public IReadOnlyList<Expectation> Expectations { get; init; } = [];
 
     /// <summary>One count for each service that has a previous build.</summary>
     public IReadOnlyList<DeploymentCount> Deployments { get; init; } = [];

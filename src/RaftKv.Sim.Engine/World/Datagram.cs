@@ -10,13 +10,16 @@ internal sealed class Datagram(
     private const string Late = "is late, and takes";
 
     private readonly long _sentTicks = scheduler.NowTicks;
+    private readonly SentMessages.Sent? _watched = sender.Fabric.Sent?.Watch(sender, receiver, message);
 
     /// <summary>The line that its delivery would have in the trace.</summary>
     public TraceLine Line =>
-        new(scheduler.NowTicks, receiver.Name, TraceKind.Deliver, $"from {sender}, {message}")
+        new(scheduler.NowTicks, receiver.Name, TraceKind.Deliver, $"from {sender}, {Text}")
         {
             SentTicks = _sentTicks,
         };
+
+    private string Text => MessageText.Of(message);
 
     private bool IsAdversarial => sender.Fabric.Options.Mode == DeliveryMode.Adversarial;
 
@@ -44,6 +47,8 @@ internal sealed class Datagram(
         if (passage == Passage.Held)
             return;
         link.Fates.InFlight--;
+        if (passage == Passage.Free && IsDelayedByAmbush())
+            return;
         if (passage == Passage.Free && receiver.Loop is { } loop)
             scheduler.Enqueue(new Work(loop, this, null, AtProcess));
         else
@@ -52,7 +57,7 @@ internal sealed class Datagram(
 
     public override void Discard(long argument) => Lose();
 
-    public override string ToString() => $"{sender} -> {receiver}  {message}";
+    public override string ToString() => $"{sender} -> {receiver}  {Text}";
 
     private void Send(MessageFate fate)
     {
@@ -96,7 +101,21 @@ internal sealed class Datagram(
         if (fault is not { } incident || !scheduler.Trace.IsRecording)
             return;
         var words = delay is { } time ? $"{effect} {Seconds.Duration(time)}" : effect;
-        link.Tell(incident, sender.Name, receiver.Name, $"{words} ({message})");
+        link.Tell(incident, sender.Name, receiver.Name, $"{words} ({Text})");
+    }
+
+    private bool IsDelayedByAmbush()
+    {
+        foreach (var ambush in sender.Fabric.Ambushes)
+        {
+            var delay = ambush(new(receiver.Index, Mailbox.BodyOf(message).GetType(), Mailbox.IsReply(message)));
+            if (delay == TimeSpan.Zero)
+                continue;
+            ArriveAfter(delay);
+            return true;
+        }
+
+        return false;
     }
 
     private void ArriveAfter(TimeSpan delay)
@@ -109,9 +128,10 @@ internal sealed class Datagram(
     {
         sender.Fabric.CountDelivery(bytes: 0);
         var size = isHeartbeat ? TraceLine.HeartbeatSize : 0;
-        scheduler.Record(receiver.Loop, TraceKind.Deliver, link.To, size, $"from {sender}, {message}", _sentTicks);
-        receiver.Receive(sender, message);
+        scheduler.Record(receiver.Loop, TraceKind.Deliver, link.To, size, $"from {sender}, {Text}", _sentTicks);
+        if (_watched is null || sender.Fabric.Sent!.Check(_watched))
+            receiver.Receive(sender, message);
     }
 
-    private void Lose() => scheduler.Record(sender.Loop, TraceKind.Lose, link.To, 0, $"to {receiver}, {message}");
+    private void Lose() => scheduler.Record(sender.Loop, TraceKind.Lose, link.To, 0, $"to {receiver}, {Text}");
 }

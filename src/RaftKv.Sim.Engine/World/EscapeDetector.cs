@@ -1,10 +1,12 @@
+using System.Diagnostics;
 using System.Diagnostics.Tracing;
 
 namespace RaftKv.Sim.World;
 
 /// <summary>
 /// Detects that simulated code uses the thread pool or a real timer. Such code has left virtual time, and the seed no
-/// longer determines the run. A detector watches the thread that created it.
+/// longer determines the run. A detector watches the thread that created it. It also lets a world run the steps
+/// that .NET's own asynchronous types give to the pool, such as those of channels and semaphores.
 /// </summary>
 /// <remarks>
 /// The runtime raises its events synchronously on the thread that uses the pool. So the detector ignores other threads
@@ -16,11 +18,14 @@ public sealed class EscapeDetector : EventListener
 {
     private const string Source = "System.Diagnostics.Eventing.FrameworkEventSource";
     private const EventKeywords PoolAndTimers = (EventKeywords)0x12;
-    private const string Explanation = "this call uses the thread pool or a real timer. Stay on the node's loop, and "
-        + "take time from platform.Time";
+    private const int ItemIsQueued = 30;
+    private const int ItemIsTaken = 31;
+    private const string Advice = "Stay on the node's loop: await in place of Task.Run and ContinueWith, and leave out "
+        + "ConfigureAwait(false). Take time from platform.Time, as in Task.Delay(span, platform.Time). For another "
+        + "timeout, pass the token of new CancellationTokenSource(span, platform.Time)";
 
     private static readonly string[] _ownFrames =
-        [" System.Environment.", " System.Diagnostics.Tracing.", $"{typeof(EscapeDetector).FullName}."];
+        [" System.Diagnostics.Tracing.", $"{typeof(EscapeDetector).FullName}.", $"{typeof(PoolHops).FullName}."];
 
     private int _thread;
     private bool _isHeard;
@@ -29,6 +34,9 @@ public sealed class EscapeDetector : EventListener
     /// <summary>Begins to watch the current thread.</summary>
     /// <exception cref="InvalidOperationException">The runtime does not report the use of the thread pool.</exception>
     public EscapeDetector() => Watch();
+
+    /// <summary>Takes the watched thread's items for the pool; null: each is an escape.</summary>
+    internal PoolHops? Hops { get; set; }
 
     /// <summary>Returns the first escape since the last call, with its stack trace; null if there was none.</summary>
     public string? Take()
@@ -53,21 +61,30 @@ public sealed class EscapeDetector : EventListener
         _escape = null;
     }
 
+    /// <summary>Moves to the current thread, or away from it, in the middle of a run.</summary>
+    internal void Follow(bool isHere) => _thread = isHere ? Environment.CurrentManagedThreadId : 0;
+
+    /// <summary>Explains an escape, with the stack of the simulated code alone.</summary>
+    internal static string Describe(StackTrace stack, string what = "this call uses the thread pool or a real timer") =>
+        string.Join(Environment.NewLine, $"{stack}".TrimEnd().Split(Environment.NewLine)
+            .Where(frame => !_ownFrames.Any(own => frame.Contains(own, StringComparison.Ordinal)))
+            .TakeWhile(frame => !frame.Contains($"{typeof(Scheduler).FullName}.", StringComparison.Ordinal))
+            .Prepend($"{what}. {Advice}"));
+
     /// <inheritdoc/>
     protected override void OnEventWritten(EventWrittenEventArgs eventData)
     {
+        if (eventData is { EventId: ItemIsTaken, Payload: [long taken] } && PoolGate.Pass(taken))
+            return;
         if (Environment.CurrentManagedThreadId != _thread)
             return;
+        if (Hops is { } hops && eventData is { EventId: ItemIsQueued, Payload: [long queued] })
+            hops.Add(queued);
         // The first event is the detector's own test. A stack trace would load all symbols for it.
-        if (_isHeard)
-            _escape ??= string.Join(Environment.NewLine, Callers().Prepend(Explanation));
+        else if (_isHeard)
+            _escape ??= Describe(new StackTrace(fNeedFileInfo: true));
         _isHeard = true;
     }
-
-    /// <summary>The stack of the simulated code, without that of the detector and the scheduler.</summary>
-    private static IEnumerable<string> Callers() => Environment.StackTrace.Split(Environment.NewLine)
-        .Where(frame => !_ownFrames.Any(own => frame.Contains(own, StringComparison.Ordinal)))
-        .TakeWhile(frame => !frame.Contains($"{typeof(Scheduler).FullName}.", StringComparison.Ordinal));
 
     private void Watch()
     {

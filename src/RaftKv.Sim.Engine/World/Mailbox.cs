@@ -10,6 +10,18 @@ internal sealed class Mailbox(SimNode node, Scheduler scheduler)
     /// <summary>Whether a message is a request or a reply, which only a mailbox understands.</summary>
     public static bool IsEnvelope(object message) => message is Request or Reply;
 
+    public static bool IsRequest(object message) => message is Request;
+
+    public static bool IsReply(object message) => message is Reply;
+
+    /// <summary>The user's object in a message.</summary>
+    public static object BodyOf(object message) => message switch
+    {
+        Request request => request.Body,
+        Reply reply => reply.Body,
+        _ => message,
+    };
+
     /// <summary>Says which handler a message lacks; null for a reply, which is often later than needed.</summary>
     public static string? DescribeUnhandled(object message) => message switch
     {
@@ -36,6 +48,7 @@ internal sealed class Mailbox(SimNode node, Scheduler scheduler)
         var timer = node.Time.CreateTimer(_ => End(null), null, timeout, Timeout.InfiniteTimeSpan);
         _ofReplies.Add(number, (server, reply) =>
         {
+            node.Fabric.Requests.NoteReply(body, typeof(TReply), reply);
             if (reply is not TReply && scheduler.Trace.IsRecording)
                 scheduler.Remark(
                     node.Loop, TraceKind.Node,
@@ -98,11 +111,11 @@ internal sealed class Mailbox(SimNode node, Scheduler scheduler)
 
     private sealed record Request(long Number, object Body)
     {
-        public override string ToString() => $"request {Number}: {Body}";
+        public override string ToString() => $"request {Number}: {MessageText.Of(Body)}";
     }
 
     private sealed record Reply(long Number, object Body)
     {
-        public override string ToString() => $"reply {Number}: {Body}";
+        public override string ToString() => $"reply {Number}: {MessageText.Of(Body)}";
     }
 }

@@ -61,8 +61,15 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     /// <summary>The number of messages that reached a node.</summary>
     public long MessageCount { get; private set; }
 
-    /// <summary>Whether a node has sent a message without a connection.</summary>
-    public bool HasDatagrams { get; set; }
+    /// <summary>Watches the messages without a connection; null: nothing does.</summary>
+    public SentMessages? Sent { get; set; }
+
+    public RequestRecord Requests => field ??= new();
+
+    /// <summary>
+    /// The faults that wait for a message. Each may pause or crash its receiver, and returns a delay for it.
+    /// </summary>
+    public List<Func<Arrival, TimeSpan>> Ambushes { get; } = [];
 
     /// <summary>Called with the receiving host and its end of the connection, just before bytes arrive.</summary>
     internal Action<int, SimConnection>? Arriving { get; set; }

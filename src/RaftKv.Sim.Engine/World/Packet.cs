@@ -63,7 +63,11 @@ internal sealed class Packet : SimEvent
     public override string ToString() =>
         Kind == PacketKind.Data ? $"{_length} bytes" : Kind.ToString().ToLowerInvariant();
 
-    public override void Fire(long argument) => Target.Arrive(this);
+    public override void Fire(long argument)
+    {
+        if (!Target.IsAmbushed(this))
+            Target.Arrive(this);
+    }
 
     public override void Discard(long argument) => Target.ArriveAtDeadProcess(this);
 }

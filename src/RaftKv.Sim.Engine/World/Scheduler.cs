@@ -60,6 +60,15 @@ internal sealed class Scheduler(Trace trace)
     /// <summary>Detects callbacks that use the thread pool or a real timer; null: nothing does.</summary>
     public EscapeDetector? Escapes { get; init; }
 
+    /// <summary>Runs the work that .NET's own types give to the thread pool; null: such work is an escape.</summary>
+    public PoolHops? Hops { get; set; }
+
+    /// <summary>Watches the tasks that fail; null: nothing does.</summary>
+    public UnawaitedTasks? Tasks { get; set; }
+
+    /// <summary>Whether nothing will ever happen again, unless the caller of the world does something.</summary>
+    public bool IsIdle => _ready.Count == 0 && _events.Count == 0;
+
     /// <summary>Whether a node that starts from now on fails the run if it blocks on a task.</summary>
     public bool RefusesBlocking { get; set; }
 
@@ -93,23 +102,24 @@ internal sealed class Scheduler(Trace trace)
     }
 
     /// <summary>Ends the run with a failure. Only the first failure counts.</summary>
-    public void Fail(SimLoop? loop, Exception cause)
-    {
-        if (Failure is not null)
-            return;
-        Failure = new WorldFailure(NowTicks, loop?.Name, cause);
-        Record(loop, TraceKind.Failure, 0, 0, $"{Failure}");
-    }
+    public void Fail(SimLoop? loop, Exception cause) => Fail(loop, loop?.Name, cause);
 
     /// <summary>
     /// Records a failure that happened before now, and removes what came after it from the trace. It replaces any later
     /// failure.
     /// </summary>
-    public void FailEarlier(long atTicks, Exception cause)
+    public void FailEarlier(long atTicks, Exception cause, string? node = null)
     {
         (Failure, NowTicks) = (null, Math.Min(NowTicks, atTicks));
         Trace.CutAfter(NowTicks);
-        Fail(null, cause);
+        Fail(null, node, cause);
+    }
+
+    /// <summary>Makes a failure that was found late the run's own, unless that one is at least as early.</summary>
+    public void FailIfFirst(WorldFailure? found)
+    {
+        if (found is not null && !(Failure?.AtTicks <= found.AtTicks))
+            FailEarlier(found.AtTicks, found.Cause, found.Node);
     }
 
     /// <summary>
@@ -172,6 +182,8 @@ internal sealed class Scheduler(Trace trace)
     public void Go()
     {
         var outside = SynchronizationContext.Current;
+        var (outerTasks, outerHops) = (Tasks?.Listen(), Escapes?.Hops);
+        Escapes?.Hops = Hops;
         Adopt();
         try
         {
@@ -180,12 +192,24 @@ internal sealed class Scheduler(Trace trace)
         }
         finally
         {
+            Hops?.Abandon();
+            Escapes?.Hops = outerHops;
+            if (Tasks is not null)
+                UnawaitedTasks.HandBackTo(outerTasks);
             SynchronizationContext.SetSynchronizationContext(outside);
         }
     }
 
     /// <summary>Makes the current thread the one that may use this scheduler.</summary>
     public void Adopt() => _thread.Adopt();
+
+    private void Fail(SimLoop? loop, string? node, Exception cause)
+    {
+        if (Failure is not null)
+            return;
+        Failure = new WorldFailure(NowTicks, node, cause);
+        Record(loop, TraceKind.Failure, 0, 0, $"{Failure}");
+    }
 
     private void Add(SimLoop? loop, TraceLine line)
     {
@@ -255,6 +279,7 @@ internal sealed class Scheduler(Trace trace)
             if (loop is not null)
                 CallbackBegins?.Invoke(loop);
             RunOn(loop, work);
+            Hops?.RunAll();
             if (Escapes?.Take() is { } escape)
                 throw new EscapeException(escape);
             if (loop is not null)
@@ -274,6 +299,7 @@ internal sealed class Scheduler(Trace trace)
             Fail(loop, exception);
         }
 
+        Tasks?.EndCallback(loop);
         Current = null;
     }
 

@@ -12,6 +12,19 @@ internal sealed partial class SimConnection
     private bool HasUnread =>
         _cutter is { IsEmpty: false } || (_early?.Any(static packet => packet.Kind == PacketKind.Data) ?? false);
 
+    /// <summary>Shows a packet to the faults that wait for one.</summary>
+    /// <returns>True if one has paused the process. The packet then arrives when the pause ends.</returns>
+    public bool IsAmbushed(Packet packet)
+    {
+        if (_fabric.Ambushes.Count == 0 || packet.Kind != PacketKind.Data)
+            return false;
+        foreach (var ambush in _fabric.Ambushes)
+            ambush(new Arrival(_owner.Loop.Index, Type: null, Sender: RemoteHost));
+        if (_owner.Loop.IsPaused)
+            _owner.Loop.Hold(new Work(_owner.Loop, packet, null, 0));
+        return _owner.Loop.IsPaused;
+    }
+
     /// <summary>Receives a packet, unless the link loses it.</summary>
     public void Arrive(Packet packet)
     {

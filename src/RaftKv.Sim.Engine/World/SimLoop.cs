@@ -13,6 +13,8 @@ internal sealed class SimLoop : NodeLoop
     private readonly Queue<Work> _held = [];
     private readonly long _startTicks;
     private bool _isStopped;
+    private long _inactiveTicks;
+    private long? _inactiveSinceTicks;
 
     /// <param name="scheduler">The scheduler of the world.</param>
     /// <param name="name">The name of the node.</param>
@@ -37,6 +39,9 @@ internal sealed class SimLoop : NodeLoop
 
     /// <summary>The true time since the incarnation has started.</summary>
     public TimeSpan Uptime => TimeSpan.FromTicks(_scheduler.NowTicks - _startTicks);
+
+    /// <summary>The true time for which the incarnation has run, without its pauses.</summary>
+    public TimeSpan ActiveTime => new((_inactiveSinceTicks ?? _scheduler.NowTicks) - _startTicks - _inactiveTicks);
 
     public bool IsPaused { get; private set; }
 
@@ -80,17 +85,24 @@ internal sealed class SimLoop : NodeLoop
     public void Stop()
     {
         _isStopped = true;
+        _inactiveSinceTicks ??= _scheduler.NowTicks;
         while (_held.TryDequeue(out var work))
             work.Discard();
     }
 
     /// <summary>Holds all work back, like a stopped virtual machine or a long garbage collection.</summary>
-    public void Pause() => IsPaused = true;
+    public void Pause()
+    {
+        IsPaused = true;
+        _inactiveSinceTicks ??= _scheduler.NowTicks;
+    }
 
     /// <summary>Runs the held work, in the order in which it became due.</summary>
     public void Resume()
     {
         IsPaused = false;
+        _inactiveTicks += _scheduler.NowTicks - _inactiveSinceTicks ?? 0;
+        _inactiveSinceTicks = null;
         while (_held.TryDequeue(out var work))
             _scheduler.Enqueue(work);
     }

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace RaftKv.Sim.World;
 
 // Typed messages and requests, on top of Send. Handlers and open requests belong to the process, so a crash ends them.
@@ -15,10 +17,18 @@ public sealed partial class SimNode
     /// <typeparam name="TMessage">The type, or a base type. A second handler for it replaces the first.</typeparam>
     /// <param name="handler">Gets the sender and the message. An exception counts as unhandled by the node.</param>
     /// <exception cref="InvalidOperationException">The caller does not run on this node's loop.</exception>
+    [OverloadResolutionPriority(1)]
     public void On<TMessage>(Func<SimNode, TMessage, Task> handler)
     {
         ArgumentNullException.ThrowIfNull(handler);
         OwnMailbox(nameof(On)).On(typeof(TMessage), (sender, message) => handler(sender, (TMessage)message));
+    }
+
+    /// <inheritdoc cref="On{TMessage}(Func{SimNode, TMessage, Task})"/>
+    public void On<TMessage>(Func<SimNode, TMessage, ValueTask> handler)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        On<TMessage>(async (sender, message) => await handler(sender, message));
     }
 
     /// <inheritdoc cref="On{TMessage}(Func{SimNode, TMessage, Task})"/>
@@ -43,6 +53,7 @@ public sealed partial class SimNode
     {
         ArgumentNullException.ThrowIfNull(handler);
         OwnMailbox(nameof(Serve)).Serve(typeof(TRequest), request => handler((TRequest)request));
+        _fabric.Requests.NoteHandler(this, typeof(TRequest));
     }
 
     /// <inheritdoc cref="Serve{TRequest}(Func{TRequest, Task{object}})"/>
@@ -53,7 +64,9 @@ public sealed partial class SimNode
     }
 
     /// <summary>Sends a request once, and waits for the reply. If this node crashes, the task never ends.</summary>
-    /// <typeparam name="TReply">The type of the reply. Replies of other types are ignored.</typeparam>
+    /// <typeparam name="TReply">
+    /// The type of the reply. Replies of other types are ignored, and a sweep fails if it gets only such replies.
+    /// </typeparam>
     /// <param name="server">The node that answers with <c>Serve</c>.</param>
     /// <param name="request">The request. It is not copied, so it must not change.</param>
     /// <param name="timeout">The time to wait, by this node's clock.</param>
@@ -106,6 +119,8 @@ public sealed partial class SimNode
     /// <summary>Gives a message that has arrived to its handler.</summary>
     internal void Receive(SimNode sender, object message)
     {
+        if (Mailbox.IsRequest(message))
+            _fabric.Requests.NoteRequest(this, Mailbox.BodyOf(message));
         if (_mailbox?.TryHandle(sender, message) == true)
             return;
         if (MessageHandler is { } handler && !Mailbox.IsEnvelope(message))

@@ -141,6 +141,7 @@ public sealed partial class SimNode
         if (_loop is not { } loop)
             return;
         _scheduler.Record(loop, TraceKind.Crash, Generation, isPowerLoss ? 1 : 0, $"{cause}{NotFlushed}");
+        _scheduler.Tasks?.EndProcess(loop);
         Crashing?.Invoke(isPowerLoss);
         _needsBoot = isPowerLoss;
         _loop = null;
@@ -188,7 +189,8 @@ public sealed partial class SimNode
     /// </summary>
     /// <param name="receiver">A host of the same world.</param>
     /// <param name="message">
-    /// The message. It is not copied, so it must not change. Traces and pictures show its <c>ToString()</c>.
+    /// The message. It is not copied, so a later change of it fails the run. Traces and pictures show its
+    /// <c>ToString()</c>, and the items of a record's collections.
     /// </param>
     /// <param name="isHeartbeat">True if the message is routine: pictures and reports hide it at first.</param>
     /// <exception cref="InvalidOperationException">The caller does not run on this node's loop.</exception>
@@ -200,7 +202,6 @@ public sealed partial class SimNode
             throw new ArgumentException($"{receiver} is a host of another world.", nameof(receiver));
         if (_loop is not { IsCurrent: true })
             throw new InvalidOperationException($"{Name} can send only from its own loop. Use {nameof(Post)}.");
-        _fabric.HasDatagrams = true;
         new Datagram(_scheduler, _fabric.Link(Index, receiver.Index), this, receiver, message, isHeartbeat).Send();
     }
 

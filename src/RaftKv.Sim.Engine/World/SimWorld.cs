@@ -21,6 +21,11 @@ public sealed class SimWorld
         Scheduler = new Scheduler(new Trace(_options.RecordsTrace)) { Escapes = _options.EscapeDetector };
         Network = new NetworkFabric(Scheduler, decisions, _options.Network);
         _logging = _options.Logging ?? new TraceLogging(Scheduler);
+        if (!_options.RunsUserCode)
+            return;
+        Scheduler.Tasks = new UnawaitedTasks(Scheduler);
+        Scheduler.Hops = _options.EscapeDetector is { } detector ? new PoolHops(Scheduler, detector) : null;
+        Network.Sent = new SentMessages(Scheduler);
     }
 
     /// <summary>Creates an empty world.</summary>
@@ -39,6 +44,9 @@ public sealed class SimWorld
     internal TraceLogging? Log => _logging as TraceLogging;
 
     internal NetworkFabric Network { get; }
+
+    /// <summary>Whether a scenario judges tasks and messages when it ends. If not, each call that runs does.</summary>
+    internal bool HasScenario { get; init; }
 
     internal Trace Trace => Scheduler.Trace;
 
@@ -121,6 +129,13 @@ public sealed class SimWorld
     /// <summary>Takes all links up and releases held messages.</summary>
     public void Heal() => Network.Heal();
 
+    /// <summary>
+    /// Lets the objects of a type change after a message with them was sent. Use it for a handle that no real network
+    /// would carry, such as a probe of the test. Any other change of a message fails the run.
+    /// </summary>
+    /// <typeparam name="THandle">The type of a message or of a part of one, or a base type.</typeparam>
+    public void AllowChanges<THandle>() => Network.Sent?.Handles.Add(typeof(THandle));
+
     /// <summary>Runs the world for a time.</summary>
     public void RunFor(TimeSpan duration) => Run(Scheduler.NowTicks + duration.Ticks, null);
 
@@ -137,6 +152,12 @@ public sealed class SimWorld
         var isMet = Scheduler.Run(untilTicks, condition);
         if (_options.EscapeDetector?.Take() is { } escape)
             Scheduler.Fail(null, new EscapeException(escape));
+        if (!HasScenario)
+        {
+            Scheduler.FailIfFirst(Scheduler.Tasks?.FindFailure());
+            Network.Sent?.CheckAll();
+        }
+
         return isMet;
     }
 

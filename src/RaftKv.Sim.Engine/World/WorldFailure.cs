@@ -12,6 +12,7 @@ public sealed record WorldFailure(long AtTicks, string? Node, Exception Cause)
     public string Property => Cause switch
     {
         InvariantViolationException violation => violation.Invariant,
+        UnawaitedTaskException { InnerException: InvariantViolationException violation } => violation.Invariant,
         EscapeException => "determinism",
         _ => "no unhandled exception",
     };

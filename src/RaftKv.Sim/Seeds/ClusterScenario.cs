@@ -77,6 +77,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     /// </summary>
     internal override bool IsReplayed(ulong seed) => seed > 1000 && seed % 100 == 0;
 
+    internal override bool RunsUserCode => false;
+
     internal override bool ComparesTraces => false;
 
     internal override NetworkOptions NetworkOf(ScenarioSettings settings)

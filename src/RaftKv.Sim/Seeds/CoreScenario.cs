@@ -20,6 +20,8 @@ internal sealed class CoreScenario : Scenario<CoreSettings>
 
     internal override Watchdog Watchdog => ClusterScenario.Instance.Watchdog;
 
+    internal override bool RunsUserCode => false;
+
     internal override string RunWord => "finding";
 
     protected override IEnumerable<Func<CoreSettings, CoreSettings>> Simplifications =>

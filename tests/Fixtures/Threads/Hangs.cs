@@ -29,6 +29,22 @@ internal static class Hangs
         return await done.Task;
     }
 
+    public static async Task<bool> LostExceptionAsync()
+    {
+        _ = Task.Run(() => bool.Parse("perhaps"));
+        await Task.Delay(100);
+        return true;
+    }
+
+    public static async Task<bool> HarmlessExceptionsAsync()
+    {
+        _ = Task.Run(() => File.ReadAllText("missing"));
+        _ = Task.Run(() => new Uri("no address"));
+        var late = Task.Run(() => bool.Parse("perhaps"));
+        await Task.Delay(20_000);
+        return late.Exception is not null;
+    }
+
     public static async Task<bool> TrafficAsync()
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);

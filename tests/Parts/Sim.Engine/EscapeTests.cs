@@ -85,7 +85,9 @@ public class EscapeTests
         { "Task.Delay without a provider", () => Task.Delay(1) },
         { "a real timer", () => GC.KeepAlive(new Timer(static _ => { }, null, 1, Timeout.Infinite)) },
         { "ConfigureAwait(false)", ResumeAnywhere },
-        { "WhenAny over an asynchronous source", AwaitAny },
+        { "QueueUserWorkItem", () => ThreadPool.QueueUserWorkItem(static _ => { }) },
+        { "ContinueWith", () => Task.CompletedTask.ContinueWith(static _ => { }, TaskScheduler.Default) },
+        { "a semaphore with a timeout", () => new SemaphoreSlim(0).WaitAsync(1) },
     };
 
     private static async void ResumeAnywhere()
@@ -93,12 +95,5 @@ public class EscapeTests
         var source = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         SynchronizationContext.Current!.Post(_ => source.SetResult(), null);
         await source.Task.ConfigureAwait(false);
-    }
-
-    private static async void AwaitAny()
-    {
-        var source = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        SynchronizationContext.Current!.Post(_ => source.SetResult(), null);
-        await Task.WhenAny(source.Task, new TaskCompletionSource().Task);
     }
 }

@@ -107,6 +107,15 @@ public sealed class ScenarioMistakeTests
     }
 
     [Fact]
+    public void The_sweep_of_a_subclass_notices_the_real_clock_in_a_message()
+    {
+        var toy = new Toy(run => run.RunWithFaults(
+            run.World.AddNode("a", async (node, _) => node.Send(node, DateTime.UtcNow.Ticks))));
+
+        Assert.Contains("seed 1 failed: determinism", toy.Sweep(1).Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_runner_that_cannot_start_throws_to_the_caller_of_the_sweep()
     {
         var sweep = new Sweep(() => throw new BadImageFormatException(), new(1, 2), jobs: 2, TimeSpan.MaxValue);

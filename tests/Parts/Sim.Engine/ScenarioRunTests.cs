@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using RaftKv.Linearizability;
 using RaftKv.Sim;
@@ -19,7 +20,7 @@ public sealed class ScenarioRunTests
 
         Assert.Equal((2UL, "no confirmed order is lost"), (failure.Seed, failure.Property));
         Assert.Matches(
-            @"(?s)^seed 2 failed: no confirmed order is lost: .*shop: the power failed.*call Run\(2, 2\)",
+            @"(?s)^seed 2 failed: no confirmed order is lost: .*shop: the power failed.*call Replay\("".*json""\)",
             failure.Message);
         var page = TakeReport(failure);
         Assert.Matches(@"RunCommandLine\(\[&quot;replay&quot;, &quot;2&quot;, &quot;--trace&quot;\]\)", page);
@@ -82,6 +83,7 @@ public sealed class ScenarioRunTests
         var failure = Assert.Throws<ScenarioException>(() => test.Run(7, 7));
 
         Assert.Equal((7UL, "determinism"), (failure.Seed, failure.Property));
+        Assert.Contains("call Run(7, 7)", failure.Message, StringComparison.Ordinal);
         Assert.Matches("(?s)static field.*\n 1 .*number 2\n 2 .*number 3\n", failure.Message);
         Assert.Contains("seed 1 failed: determinism", test.Sweep(1).Output, StringComparison.Ordinal);
     }
@@ -95,6 +97,64 @@ public sealed class ScenarioRunTests
         var failure = Assert.Throws<ScenarioException>(() => test.Run(1, 3));
 
         Assert.Equal((null, "pigs fly"), (failure.Seed, failure.Property));
+    }
+
+    [Fact]
+    public void The_way_to_repeat_a_failure_runs_it_once_on_the_calling_thread()
+    {
+        var threads = new ConcurrentQueue<int>();
+        var test = Calm(run => run.RunWithFaults(run.World.AddNode("a", _ =>
+        {
+            threads.Enqueue(Environment.CurrentManagedThreadId);
+            run.Fail("it works", "it does not");
+        })));
+        var failure = Assert.Throws<ScenarioException>(() => test.Run(3, 3));
+        var file = Regex.Unescape(Regex.Match(failure.Message, @"call Replay\(""(.*?)""\)").Groups[1].Value);
+        threads.Clear();
+
+        ScenarioException[] again =
+        [
+            Assert.Throws<ScenarioException>(() => test.Replay(file)),
+            Assert.Throws<ScenarioException>(() => test.Replay(3)),
+        ];
+
+        TakeReport(failure);
+        Assert.All(again, each => Assert.Equal((3UL, "it works"), (each.Seed, each.Property)));
+        Assert.Equal([Environment.CurrentManagedThreadId, Environment.CurrentManagedThreadId], threads);
+    }
+
+    [Fact]
+    public void A_time_limit_runs_new_seeds_each_time_and_names_them()
+    {
+        var (seeds, printed) = (new ConcurrentBag<ulong>(), new List<string>());
+        var test = new ScenarioTest(run => seeds.Add(run.Seed)) { Print = printed.Add };
+
+        test.Run(Ms(200));
+        var range = $"{seeds.Min()}..{seeds.Max()}";
+        test.Run(TimeSpan.FromTicks(1));
+
+        Assert.Matches($@"(?s)^Seeds +{range}\nSimulated .*PASSED: \d+ seeds?, ", printed[0]);
+        Assert.Contains("PASSED: 1 seed,", printed[1], StringComparison.Ordinal);
+        Assert.DoesNotContain(range.Split('.')[0], printed[1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_invariant_fails_at_the_step_that_breaks_it_even_if_the_next_one_repairs_it()
+    {
+        var leaders = 0;
+        var result = Calm(run =>
+        {
+            run.Always("one leader", () => leaders <= 1, () => $"there are {leaders}");
+            run.RunWithFaults(run.World.AddNode("a", async platform =>
+            {
+                await Task.Delay(Ms(5), platform.Time);
+                leaders = 2;
+                await Task.Yield();
+                leaders = 1;
+            }));
+        }).Trace();
+
+        Assert.Equal("one leader: there are 2 (at 0.0050000 s on a)", result.Violation);
     }
 
     [Fact]

@@ -13,8 +13,6 @@ namespace RaftKv.Parts.Sim.Engine;
 /// <summary><see cref="FaultKinds.Messages"/> loses, repeats and delays single messages, and nothing else.</summary>
 public sealed class SingleMessageTests
 {
-    private const string Note = "add FaultKinds.Messages";
-
     [Theory]
     [InlineData("is lost")]
     [InlineData("arrives twice")]
@@ -38,22 +36,12 @@ public sealed class SingleMessageTests
     [InlineData("is lost")]
     [InlineData("arrives twice")]
     [InlineData("is late")]
-    public void Without_the_kind_messages_arrive_once_and_the_sweep_says_so(string fault)
-    {
-        var (exitCode, output) = Numbers(fault, FaultKinds.None).Sweep(20);
-
-        Assert.Equal(ExitCode.Good, exitCode);
-        Assert.Single(output.Split('\n'), line => line.Contains(Note, StringComparison.Ordinal));
-    }
+    public void Without_the_kind_messages_arrive_once(string fault) =>
+        Assert.Equal(ExitCode.Good, Numbers(fault, FaultKinds.None).Sweep(20).ExitCode);
 
     [Fact]
-    public void A_message_of_a_host_to_itself_is_spared_and_the_sweep_has_no_note()
-    {
-        var (exitCode, output) = Numbers("is lost", FaultKinds.Messages, sendsToItself: true).Sweep(50);
-
-        Assert.Equal(ExitCode.Good, exitCode);
-        Assert.DoesNotContain(Note, output, StringComparison.Ordinal);
-    }
+    public void A_message_of_a_host_to_itself_is_spared() =>
+        Assert.Equal(ExitCode.Good, Numbers("is lost", FaultKinds.Messages, sendsToItself: true).Sweep(50).ExitCode);
 
     [Fact]
     public void A_scenario_with_connections_runs_the_same_with_and_without_the_kind()
@@ -64,13 +52,12 @@ public sealed class SingleMessageTests
         var settings = schedule.Settings with { Faults = schedule.Settings.Faults with { Messages = harsh } };
 
         Assert.Equal(schedule.Run().TraceHash, (schedule with { Settings = settings }).Run().TraceHash);
-        Assert.DoesNotContain(Note, shop.Sweep(1).Output, StringComparison.Ordinal);
     }
 
     [Fact]
     public void The_kind_changes_no_other_setting_and_is_stored_only_if_it_is_allowed()
     {
-        var (without, with) = (Numbers("", FaultKinds.All), Numbers("", FaultKinds.All | FaultKinds.Messages));
+        var (without, with) = (Numbers("", FaultKinds.All & ~FaultKinds.Messages), Numbers("", FaultKinds.All));
 
         Assert.All(Enumerable.Range(1, 100), seed => Assert.Equal(
             without.ScheduleOf((ulong)seed).Settings.Faults,
@@ -82,15 +69,16 @@ public sealed class SingleMessageTests
             ScheduleFile.Of(scenario.ScheduleOf(1), scenario.Trace(), []).Settings["faults"]!;
     }
 
-    [Theory]
-    [InlineData(~FaultKinds.Disks)]
-    [InlineData(~FaultKinds.None)]
-    [InlineData((FaultKinds)0xFFFF)]
-    public void A_mask_with_undefined_bits_draws_as_if_the_kind_did_not_exist(FaultKinds mask) => Assert.All(
-        Enumerable.Range(1, 20),
-        seed => Assert.Equal(
-            Numbers("", mask & (FaultKinds.All | FaultKinds.Flushes)).ScheduleOf((ulong)seed).Settings.Faults,
-            Numbers("", mask).ScheduleOf((ulong)seed).Settings.Faults));
+    [Fact]
+    public void Every_way_to_write_a_scenario_has_the_kind_unless_it_leaves_it_out() => Assert.All(
+        (Scenario[])
+        [
+            new ShopScenario(flushesFirst: true), new ScenarioTest(_ => { }), Numbers("", ~FaultKinds.Disks),
+            Numbers("", FaultKinds.All & ~FaultKinds.Disks),
+        ],
+        scenario => Assert.Contains(
+            Enumerable.Range(1, 20),
+            seed => scenario.ScheduleOf((ulong)seed).Settings.Faults.Messages is { Duplicate.Numerator: > 0 }));
 
     [Theory]
     [InlineData(DeliveryMode.Ordered)]

@@ -21,6 +21,8 @@ public sealed class ProgramHistoryTests(SharedWorkers workers) : IClassFixture<S
 
         Assert.Null(result.Violation);
         Assert.Equal(hasAnswer, result.Assertions[LinearizabilityCheck.HasReturn]);
+        Assert.Equal(hasAnswer, result.Expectations.Any(each => each.Problem is null));
+        Assert.NotEmpty(result.Expectations);
     }
 
     private SeedResult Run(string way)

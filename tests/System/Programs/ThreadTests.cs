@@ -215,6 +215,12 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
         Assert.DoesNotMatch("overload|IOException", violation);
     }
 
+    [ProgramTheory]
+    [InlineData("LostExceptionAsync", @"^no unhandled exception: .*awaited threw FormatException.*\n.*LostException")]
+    [InlineData("HarmlessExceptionsAsync", "^$")]
+    public void Only_an_exception_of_the_own_code_that_nobody_sees_fails_the_seed(string name, string violation) =>
+        Assert.Matches(violation, $"{workers.Run(Client($"Hangs {name}", FaultKinds.None), 1).Single().Violation}");
+
     [ProgramFact]
     public void A_hang_with_traffic_may_be_an_overload() => Assert.Matches(
         "an overload can outlast", workers.Run(Client("Hangs TrafficAsync", FaultKinds.None), 1).Single().Violation);

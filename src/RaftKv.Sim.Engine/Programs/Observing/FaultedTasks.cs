@@ -1,31 +1,28 @@
 using System.Diagnostics;
-using System.Reflection;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
 
 /// <summary>
-/// The tasks of a process that have thrown. An exception that nobody has observed may explain a failure. It fails no
-/// seed, because libraries drop harmless ones.
+/// The tasks of a process that have thrown. An exception that nobody has observed may explain a failure. Only one of
+/// the user's own code fails a seed, because libraries drop harmless ones.
 /// </summary>
 internal sealed class FaultedTasks(ProgramProcess process)
 {
-    private const BindingFlags Hidden = BindingFlags.Instance | BindingFlags.NonPublic;
     private const int MostNotes = 3;
 
     /// <summary>At least this many of the first and of the last unobserved exceptions are kept.</summary>
     private const int Kept = 64;
 
-    private static readonly Type _holder = HookTable.CoreType("System.Threading.Tasks.TaskExceptionHolder");
-    private static readonly FieldInfo _isHandled = _holder.GetField("m_isHandled", Hidden)!;
-    private static readonly FieldInfo _task = _holder.GetField("m_task", Hidden)!;
+    /// <summary>A running process may await a task so long after it has failed.</summary>
+    private static readonly TimeSpan _grace = TimeSpan.FromSeconds(10);
 
     private readonly List<Fault> _faults = [];
 
     /// <param name="holder">The object in which the runtime keeps the exceptions of a task.</param>
     public void Add(object holder)
     {
-        _faults.Add(new Fault(holder, process.Scheduler.NowTicks));
+        _faults.Add(new Fault(holder, process.Scheduler.NowTicks, process.Loop.ActiveTime));
         if (_faults.Count < 4 * Kept)
             return;
         _faults.RemoveAll(IsObserved);
@@ -33,25 +30,45 @@ internal sealed class FaultedTasks(ProgramProcess process)
             _faults.RemoveRange(Kept, _faults.Count - (2 * Kept));
     }
 
-    /// <summary>Describes the first exception of each kind, and so observes it.</summary>
+    /// <summary>Describes the first exception of each kind, and forgets all that it describes.</summary>
     /// <param name="isHang">False: only exceptions that have passed through the user's code count.</param>
     public IEnumerable<string> Describe(bool isHang)
     {
         _faults.RemoveAll(IsObserved);
         var found =
             from fault in _faults
-            let exception = ((Task)_task.GetValue(fault.Holder)!).Exception?.InnerException
+            let exception = TaskInternals.ExceptionOf(fault.Holder)
             where exception is not null
             let frames = UserFrames.Describe(new StackTrace(exception, true).GetFrames(), process.Host.Code)
             where isHang || frames.Length > 0
             orderby frames.Length == 0
-            select (fault.Ticks, Exception: exception, Frames: frames);
-        return found.DistinctBy(each => (each.Exception.GetType(), each.Frames)).Take(MostNotes).Select(each =>
-            $"on {process.Host.Node} at {Seconds.Moment(each.Ticks)}, a task that nobody has awaited threw "
-            + $"{each.Exception.GetType().Name}: {MessageOf(each.Exception)}{each.Frames}");
+            select (Fault: fault, Exception: exception, Frames: frames);
+        var all = found.ToArray();
+        _faults.RemoveAll(fault => isHang || Array.Exists(all, each => each.Fault == fault));
+        return all.DistinctBy(each => (each.Exception.GetType(), each.Frames)).Take(MostNotes)
+            .Select(each => Describe(each.Fault, each.Exception, each.Frames));
     }
 
-    private static bool IsObserved(Fault fault) => _isHandled.GetValue(fault.Holder) is true;
+    /// <summary>
+    /// Describes the first exception that fails the seed, when the run has ended; null: there is none.
+    /// </summary>
+    public string? FindLost() => (
+        from fault in _faults
+        where !IsObserved(fault) && (process.Host.HasEnded || process.Loop.ActiveTime - fault.ActiveTime >= _grace)
+        let exception = TaskInternals.ExceptionOf(fault.Holder)
+        // Injected faults and stops cause these.
+        where exception is not (null or IOException or TimeoutException or ObjectDisposedException
+            or OperationCanceledException or UnauthorizedAccessException)
+        let stack = new StackTrace(exception, true).GetFrames()
+        let thrower = Array.Find(stack, frame => frame.GetMethod()?.Module != typeof(object).Module)
+        where thrower is not null && UserFrames.IsOfUser(thrower, process.Host.Code)
+        select Describe(fault, exception, UserFrames.Describe(stack, process.Host.Code))).FirstOrDefault();
+
+    private string Describe(Fault fault, Exception exception, string frames) =>
+        $"on {process.Host.Node} at {Seconds.Moment(fault.Ticks)}, a task that nobody has awaited threw "
+        + $"{exception.GetType().Name}: {MessageOf(exception)}{frames}";
+
+    private static bool IsObserved(Fault fault) => TaskInternals.IsObserved(fault.Holder);
 
     /// <summary>A program can compute a message with code of its own.</summary>
     private static string MessageOf(Exception exception)
@@ -66,5 +83,5 @@ internal sealed class FaultedTasks(ProgramProcess process)
         }
     }
 
-    private readonly record struct Fault(object Holder, long Ticks);
+    private readonly record struct Fault(object Holder, long Ticks, TimeSpan ActiveTime);
 }
