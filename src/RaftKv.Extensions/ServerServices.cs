@@ -66,7 +66,10 @@ public static class ServerServices
     {
         ArgumentNullException.ThrowIfNull(create);
         return AddGroups<TResult>(
-            services, configuration, groups, (provider, group, _) => new LoopMachine<TResult>(create(provider, group)));
+            services, configuration, groups,
+            (provider, setup, group, _) => new LoopMachine<TResult>(setup.Temporary is null
+                ? create(provider, group)
+                : new RehearsedMachine<TResult>(() => create(provider, group))));
     }
 
     /// <summary>Like <see cref="AddStateMachine"/>, but for a state machine that is slow or on a disk.</summary>
@@ -86,7 +89,11 @@ public static class ServerServices
         ArgumentNullException.ThrowIfNull(create);
         return AddGroups<TResult>(
             services, configuration, groups,
-            (provider, group, platform) => new AsyncMachine<TResult>(create(provider, group), platform));
+            (provider, setup, group, platform) => new AsyncMachine<TResult>(
+                setup.Temporary is null
+                    ? create(provider, group)
+                    : new RehearsedAsyncMachine<TResult>(() => create(provider, group)),
+                platform));
     }
 
     /// <summary>
@@ -112,6 +119,7 @@ public static class ServerServices
     /// <remarks>
     /// The servers ignore their settings for members, addresses, the directory, the start, TLS and permissions. All
     /// other settings apply. It does not matter whether you call this before or after you add the servers.
+    /// A state machine goes on from its own snapshots, so a test meets a broken one.
     /// </remarks>
     /// <param name="services">The services of a host.</param>
     public static IServiceCollection UseTemporaryRaftKvServers(this IServiceCollection services)
@@ -139,7 +147,7 @@ public static class ServerServices
 
     private static IServiceCollection AddGroups<TResult>(
         IServiceCollection services, IConfiguration configuration, int count,
-        Func<IServiceProvider, GroupId, NodePlatform, IReplicaMachine<TResult>> create)
+        Func<IServiceProvider, ServerSetup, GroupId, NodePlatform, IReplicaMachine<TResult>> create)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(count, 1, "groups");
         ArgumentNullException.ThrowIfNull(configuration);
@@ -156,7 +164,7 @@ public static class ServerServices
         ServerRegistration.Add(services, key: groups, new(name, section), provider =>
         {
             var setup = ServerSetup.Read(section, new ServerContent(HasStore: false), provider);
-            var machines = new GroupMachines<TResult>((group, platform) => create(provider, group, platform));
+            var machines = new GroupMachines<TResult>((group, platform) => create(provider, setup, group, platform));
             var role = new MachineRole<TResult>(setup, provider, name, groups, machines);
             groups.Expect(setup.Server.Replica.Raft, role.Need);
             return role;

@@ -10,6 +10,8 @@ namespace RaftKv.Scenarios.Server.StateMachines;
 /// <summary>Nodes on the loop of a test, each with its own build of a <see cref="GatedText"/>.</summary>
 internal sealed class BuildLab(Rig rig, int count = 3)
 {
+    public const int EntriesPerSnapshot = 20;
+
     public static readonly TimeSpan Long = TimeSpan.FromSeconds(5);
 
     private readonly SortedDictionary<int, Running> _running = [];
@@ -21,6 +23,9 @@ internal sealed class BuildLab(Rig rig, int count = 3)
     public Running Leader => All.Single(each => each.Replica.Raft.Role == Role.Leader);
 
     public Running this[int id] => _running[id];
+
+    public static ReplicaOptions WithFrequentSnapshots(ReplicaOptions options) =>
+        options with { SnapshotEveryEntries = EntriesPerSnapshot, SnapshotLogPercent = 0, TrailingEntries = 0 };
 
     /// <summary>Starts all nodes, and makes node 1 the leader.</summary>
     public async Task FoundAsync(Func<int, GatedText>? build = null)

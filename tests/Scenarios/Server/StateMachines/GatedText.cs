@@ -26,6 +26,12 @@ internal sealed class GatedText : IAsyncStateMachine<string>
     /// <summary>Whether this build refuses a snapshot that contains <see cref="Unreadable"/>.</summary>
     public bool ChecksSnapshots { get; init; }
 
+    /// <summary>Makes the stream of a cut.</summary>
+    public Func<string, Stream> StreamOf { get; init; } = text => new MemoryStream(Encoding.UTF8.GetBytes(text));
+
+    /// <summary>The buffer of a restore that reads only once; 0: it reads to the end.</summary>
+    public int BytesOfOnlyRead { get; init; }
+
     /// <summary>How often <see cref="WhyUnreadable"/> was called.</summary>
     public int Checks { get; private set; }
 
@@ -101,12 +107,19 @@ internal sealed class GatedText : IAsyncStateMachine<string>
     public async ValueTask<Stream> CutAsync(CancellationToken cancellationToken)
     {
         await PassAsync("cut", cancellationToken);
-        return new MemoryStream(Encoding.UTF8.GetBytes(Text));
+        return StreamOf(Text);
     }
 
     public async ValueTask RestoreAsync(Stream snapshot, CancellationToken cancellationToken)
     {
         await PassAsync("restore", cancellationToken);
+        if (BytesOfOnlyRead > 0)
+        {
+            var buffer = new byte[BytesOfOnlyRead];
+            Text = Encoding.UTF8.GetString(buffer, 0, await snapshot.ReadAsync(buffer, cancellationToken));
+            return;
+        }
+
         using var reader = new StreamReader(snapshot);
         var text = await reader.ReadToEndAsync(cancellationToken);
         if (ChecksSnapshots && text.Contains(Unreadable!, StringComparison.Ordinal))

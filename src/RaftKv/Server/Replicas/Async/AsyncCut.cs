@@ -13,12 +13,12 @@ internal sealed class AsyncCut : ISnapshotCut
     private const int LargestPieceBytes = 512 * 1024;
 
     private readonly MachineCalls _calls;
-    private readonly Task<Stream> _stream;
+    private readonly Task<CutStream> _stream;
     private byte[] _buffer = new byte[FirstPieceBytes];
     private Task<int> _read;
     private bool _isDisposed;
 
-    private AsyncCut(Task<Stream> stream, MachineCalls calls)
+    private AsyncCut(Task<CutStream> stream, MachineCalls calls)
     {
         _calls = calls;
         _stream = stream;
@@ -27,7 +27,7 @@ internal sealed class AsyncCut : ISnapshotCut
 
     /// <summary>Queues the cut. It sees all commands that are queued now, and no later one.</summary>
     public static AsyncCut Begin<TResult>(IAsyncStateMachine<TResult> machine, MachineCalls calls) =>
-        new(calls.EnqueueChangeAsync(() => machine.CutAsync(calls.Stopping).AsTask()), calls);
+        new(calls.EnqueueChangeAsync(async () => new CutStream(await machine.CutAsync(calls.Stopping))), calls);
 
     public bool WriteNext(IBufferWriter<byte> writer)
     {
@@ -63,7 +63,7 @@ internal sealed class AsyncCut : ISnapshotCut
     {
         var stream = await _stream;
         var buffer = _buffer;
-        return await _calls.RunOffLoopAsync(() => stream.ReadAsync(buffer, _calls.Stopping).AsTask());
+        return await _calls.RunOffLoopAsync(() => stream.ReadAsync(buffer, _calls.Stopping));
     }
 
     private async Task<bool> CloseAsync()

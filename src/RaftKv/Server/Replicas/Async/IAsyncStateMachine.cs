@@ -61,6 +61,7 @@ public interface IAsyncStateMachine<TResult>
     /// those must not change its bytes. It disposes the stream between two calls, and before the next cut or restore.
     /// </summary>
     /// <remarks>
+    /// Flush each writer before you return. A stream that stands at its end is read from its beginning.
     /// Two cuts without a command between them must be equal. If equal states of different replicas give different
     /// bytes, the transfer of a snapshot starts again after a change of the leader.
     /// </remarks>

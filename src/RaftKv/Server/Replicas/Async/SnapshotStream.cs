@@ -27,21 +27,30 @@ internal sealed class SnapshotStream(NodeLoop loop, Action<TaskCompletionSource<
         set => throw new NotSupportedException();
     }
 
+    /// <summary>Fills the buffer, so that a restore with a single read gets more than the first chunk.</summary>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        if (_unread.IsEmpty)
+        var filled = 0;
+        while (filled < buffer.Length)
         {
-            var next = new TaskCompletionSource<byte[]?>();
-            loop.Post(_ => fetch(next), null);
-            _unread = await next.Task.ConfigureAwait(false)
-                ?? throw new OperationCanceledException("The replica has given up this restore.");
+            if (_unread.IsEmpty)
+            {
+                var next = new TaskCompletionSource<byte[]?>();
+                loop.Post(_ => fetch(next), null);
+                _unread = await next.Task.ConfigureAwait(false)
+                    ?? throw new OperationCanceledException("The replica has given up this restore.");
+                if (_unread.IsEmpty)
+                    break;
+            }
+
+            var count = Math.Min(buffer.Length - filled, _unread.Length);
+            _unread[..count].CopyTo(buffer[filled..]);
+            _unread = _unread[count..];
+            filled += count;
         }
 
-        var count = Math.Min(buffer.Length, _unread.Length);
-        _unread[..count].CopyTo(buffer);
-        _unread = _unread[count..];
-        return count;
+        return filled;
     }
 
     public override Task<int> ReadAsync(byte[] buffer, int offset, int count, CancellationToken cancellationToken) =>

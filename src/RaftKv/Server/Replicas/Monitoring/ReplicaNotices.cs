@@ -139,6 +139,12 @@ internal sealed class ReplicaNotices(
     public void LeavesAsSuspect(NodeId successor) => ReplicaLog.Noticed(
         logger, LogLevel.Warning, name, $"hands the leadership to {successor}: its own state is suspect");
 
+    public void SnapshotIsEmpty(SnapshotId snapshot, bool keepsLog) => ReplicaLog.Noticed(
+        logger, LogLevel.Warning, name,
+        $"has got an empty snapshot from its state machine after entry {snapshot.Index}, "
+        + (keepsLog ? "and keeps its log for now" : "which replaces its log")
+        + ". Unless the state is empty, the cut loses it: flush each writer before the cut ends");
+
     public void SnapshotSaved(SnapshotId snapshot, long bytes) =>
         ReplicaLog.SnapshotSaved(logger, name, snapshot, bytes);
 

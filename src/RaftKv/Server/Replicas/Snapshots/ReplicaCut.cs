@@ -16,6 +16,9 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
     private readonly CountingWriter _counter = new();
     private bool _begun;
 
+    // The piece that IsEmptyAsync has taken from the state.
+    private (ArrayBufferWriter<byte> Bytes, bool HasMore)? _first;
+
     /// <summary>The bytes of the state machine's content so far.</summary>
     public long WrittenBytes => _counter.Bytes;
 
@@ -23,7 +26,7 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
     {
         _counter.Destination = writer;
         if (_begun)
-            return WriteNextOfState();
+            return WriteNextOfState(_counter);
         _begun = true;
         var bytes = ConfigurationCodec.Encode(configuration);
         BinaryPrimitives.WriteInt32LittleEndian(writer.GetSpan(LengthBytes), bytes.Length);
@@ -35,13 +38,29 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
     /// <summary>Waits until an asynchronous machine has the next piece, so that the loop does not spin.</summary>
     public Task WaitAsync() => (state as AsyncCut)?.WaitAsync() ?? Task.CompletedTask;
 
+    /// <summary>Whether the state machine writes nothing at all. Ask before the first piece.</summary>
+    public async Task<bool> IsEmptyAsync()
+    {
+        await WaitAsync();
+        var bytes = new ArrayBufferWriter<byte>();
+        _first = (bytes, WriteNextOfState(bytes));
+        return _first is { Bytes.WrittenCount: 0, HasMore: false };
+    }
+
     public void Dispose() => state.Dispose();
 
-    private bool WriteNextOfState()
+    private bool WriteNextOfState(IBufferWriter<byte> writer)
     {
+        if (_first is var (bytes, hasMore))
+        {
+            _first = null;
+            writer.Write(bytes.WrittenSpan);
+            return hasMore;
+        }
+
         try
         {
-            return state.WriteNext(_counter);
+            return state.WriteNext(writer);
         }
         catch (IOException failure)
         {

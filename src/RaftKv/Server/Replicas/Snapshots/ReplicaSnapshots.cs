@@ -12,6 +12,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     IReplicaLoop replica, Raft raft, IReplicaMachine<TResult> machine, Persister persister, ReplicaOptions options,
     ReplicaNotices notices, LogSpill spill, SnapshotSpace space, LogPacing pacing, SnapshotId recovered)
 {
+    /// <summary>The log outlasts empty snapshots until it has this part of its memory.</summary>
+    private const int PartOfLogBesideEmpty = 4;
+
     private readonly CompactionPolicy _compaction = new(options);
 
     /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
@@ -87,7 +90,10 @@ internal sealed class ReplicaSnapshots<TResult>(
         if (IsSaving || !HasDiskForNext || (replica.Owner.KeepsLog && LogBytes < options.MaxLogBytes / 2))
             return false;
         _compaction.Restart();
-        _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term));
+        // A user's writer that is not flushed gives an empty snapshot, but so may a state that is empty.
+        var refusesEmpty = replica.Owner == machine.Owner
+            && LogBytes < Math.Min(options.MaxLogBytes / PartOfLogBesideEmpty, options.SnapshotEveryBytes);
+        _ = TakeSnapshotAsync(new SnapshotId(entry.Index, entry.Term), refusesEmpty: refusesEmpty);
         return true;
     }
 
@@ -181,7 +187,8 @@ internal sealed class ReplicaSnapshots<TResult>(
     }
 
     /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
-    private async Task TakeSnapshotAsync(SnapshotId snapshot, bool mustBeFull = false, bool isOptional = false)
+    private async Task TakeSnapshotAsync(
+        SnapshotId snapshot, bool mustBeFull = false, bool isOptional = false, bool refusesEmpty = false)
     {
         if (raft.IsWithdrawn)
             return;
@@ -209,6 +216,13 @@ internal sealed class ReplicaSnapshots<TResult>(
                 baseOfChanges = SnapshotId.None;
             var state = optional ?? machine.Cut(isChanges);
             using var cut = new ReplicaCut(raft.ConfigurationAt(snapshot.Index), state);
+            if (refusesEmpty && !isChanges && await cut.IsEmptyAsync())
+            {
+                _lastCut = _lastCut == snapshot ? SnapshotId.None : _lastCut;
+                notices.SnapshotIsEmpty(snapshot, keepsLog: true);
+                return;
+            }
+
             if (!await replica.Owner.WaitUntilWritableAsync(state) || replica.IsStopped)
                 return;
             var bytes = await SaveAsync(snapshot, cut);
@@ -218,6 +232,8 @@ internal sealed class ReplicaSnapshots<TResult>(
             // Nothing is written if the leader has sent this snapshot, or a later one is in force.
             if (bytes is not null)
                 notices.SnapshotSaved(snapshot, bytes.Value);
+            if (bytes is not null && !isChanges && cut.WrittenBytes == 0)
+                notices.SnapshotIsEmpty(snapshot, keepsLog: false);
             Moments.Reach(Moment.SnapshotSaved);
             if (snapshot.Index > raft.Snapshot.Index)
                 await CompactAsync(snapshot);
