@@ -87,13 +87,30 @@ public static class ServerServices
         Func<IServiceProvider, GroupId, IAsyncStateMachine<TResult>> create, int groups = 1)
     {
         ArgumentNullException.ThrowIfNull(create);
-        return AddGroups<TResult>(
-            services, configuration, groups,
-            (provider, setup, group, platform) => new AsyncMachine<TResult>(
-                setup.Temporary is null
-                    ? create(provider, group)
-                    : new RehearsedAsyncMachine<TResult>(() => create(provider, group)),
-                platform));
+        return AddAsyncGroups(services, configuration, groups, (provider, _, group) => create(provider, group));
+    }
+
+    /// <summary>Like the other overload, for a state machine that has files.</summary>
+    /// <typeparam name="TResult">The type of the results. Each state machine of a program needs its own.</typeparam>
+    /// <param name="services">The services of a host.</param>
+    /// <param name="configuration">A section like that of <see cref="AddRaftKvServer"/>.</param>
+    /// <param name="create">
+    /// Creates a state machine for a group. It gets the full path of a directory for its files, which exists, lies in
+    /// the server's data directory, and belongs to that group alone.
+    /// </param>
+    /// <param name="groups">The number of groups, each with its own log and leader. It cannot change later.</param>
+    /// <exception cref="ArgumentException">The number of groups is not positive.</exception>
+    /// <exception cref="InvalidOperationException">This type of result is taken.</exception>
+    public static IServiceCollection AddAsyncStateMachine<TResult>(
+        this IServiceCollection services, IConfiguration configuration,
+        Func<IServiceProvider, GroupId, string, IAsyncStateMachine<TResult>> create, int groups = 1)
+    {
+        ArgumentNullException.ThrowIfNull(create);
+        return AddAsyncGroups(services, configuration, groups, (provider, setup, group) =>
+        {
+            var directory = Path.Combine(setup.Options.DataDirectory, $"machine-{group.Value}");
+            return create(provider, group, Directory.CreateDirectory(directory).FullName);
+        });
     }
 
     /// <summary>
@@ -119,7 +136,8 @@ public static class ServerServices
     /// <remarks>
     /// The servers ignore their settings for members, addresses, the directory, the start, TLS and permissions. All
     /// other settings apply. It does not matter whether you call this before or after you add the servers.
-    /// A state machine goes on from its own snapshots, so a test meets a broken one.
+    /// From the host's start on, the setting <c>DataDirectory</c> names the temporary directory. A state machine goes
+    /// on from its own snapshots, so a test meets a broken one.
     /// </remarks>
     /// <param name="services">The services of a host.</param>
     public static IServiceCollection UseTemporaryRaftKvServers(this IServiceCollection services)
@@ -144,6 +162,16 @@ public static class ServerServices
             throw section.Refusal(problem.Message);
         }
     }
+
+    private static IServiceCollection AddAsyncGroups<TResult>(
+        IServiceCollection services, IConfiguration configuration, int count,
+        Func<IServiceProvider, ServerSetup, GroupId, IAsyncStateMachine<TResult>> create) => AddGroups<TResult>(
+            services, configuration, count,
+            (provider, setup, group, platform) => new AsyncMachine<TResult>(
+                setup.Temporary is null
+                    ? create(provider, setup, group)
+                    : new RehearsedAsyncMachine<TResult>(() => create(provider, setup, group)),
+                platform));
 
     private static IServiceCollection AddGroups<TResult>(
         IServiceCollection services, IConfiguration configuration, int count,

@@ -34,6 +34,43 @@ public sealed class TemporaryMachineTests
         await host.StopAsync();
     }
 
+    [Fact]
+    public async Task A_file_that_is_named_after_the_setting_is_temporary_too()
+    {
+        var file = "";
+        using var host = await StartAsync((services, raft) => services.AddAsyncStateMachine(raft, (_, _) =>
+        {
+            file = $"{raft["DataDirectory"]}.db";
+            Assert.NotEqual("real.db", file);
+            File.WriteAllText(file, "");
+            return new Counter();
+        }));
+
+        Assert.True(File.Exists(file));
+        await host.StopAsync();
+
+        Assert.False(File.Exists(file));
+        Assert.Equal("real", host.Services.GetRequiredService<IConfiguration>()["Raft:DataDirectory"]);
+    }
+
+    [Fact]
+    public async Task Each_group_gets_a_directory_of_its_own()
+    {
+        HashSet<string> directories = [];
+        using var host = await StartAsync((services, raft) => services.AddAsyncStateMachine(raft, Create, groups: 2));
+
+        Assert.Equal(2, directories.Count(Directory.Exists));
+        await host.StopAsync();
+
+        Assert.DoesNotContain(directories, Directory.Exists);
+
+        IAsyncStateMachine<int> Create(IServiceProvider services, GroupId group, string directory)
+        {
+            directories.Add(directory);
+            return new Counter();
+        }
+    }
+
     private static async Task<IHost> StartAsync(Action<IServiceCollection, IConfiguration> register)
     {
         var builder = Host.CreateEmptyApplicationBuilder(null);

@@ -5,7 +5,7 @@ using Samples;
 
 var builder = WebApplication.CreateBuilder(args);
 var raft = builder.Configuration.GetSection("Raft");
-builder.Services.AddAsyncStateMachine(raft, (services, group) => new Ledger($"{raft["DataDirectory"]}.db"));
+builder.Services.AddAsyncStateMachine(raft, (services, group, directory) => new Ledger($"{directory}/ledger.db"));
 builder.Services.AddHostedService<LeaderWork>();
 var app = builder.Build();
 app.MapHealthChecks("/health");

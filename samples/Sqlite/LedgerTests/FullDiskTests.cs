@@ -62,11 +62,12 @@ public sealed class FullDiskTests : IDisposable
     [Fact]
     public async Task SigtermEndsAStartThatWaitsForSpace()
     {
-        // The data directory is the test's folder. The database lies beside it, in a file system without any space.
+        // The directory of the database leads to a file system without any space.
+        Directory.CreateSymbolicLink(Path.Combine(_folder.FullName, "machine-0"), "/proc/self");
         string[] arguments =
         [
             Path.GetFullPath("LedgerService.dll"), "--Raft:Id=1", "--Raft:Start=Init", "--urls=http://127.0.0.1:0",
-            $"--Raft:Members:1=127.0.0.1:{FreePort()}", "--Raft:DataDirectory=/proc/self/cwd",
+            $"--Raft:Members:1=127.0.0.1:{FreePort()}", "--Raft:DataDirectory=.",
         ];
         using var server = Process.Start(new ProcessStartInfo("dotnet", arguments)
         {

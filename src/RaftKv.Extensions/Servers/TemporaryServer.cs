@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using Microsoft.Extensions.Configuration;
 
 namespace RaftKv.Extensions;
 
@@ -11,14 +12,21 @@ internal sealed class TemporaryServer : IDisposable
 {
     private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("raftkv-");
     private readonly Socket _reservation = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+    private Action? _undo;
 
     /// <summary>Makes a server the only member of a new cluster. Its limits and timeouts stay as they are.</summary>
-    public void Isolate(ServerHostOptions options)
+    /// <param name="options">The server's settings.</param>
+    /// <param name="directory">The program's own setting of the directory. Its state machine may read that.</param>
+    public void Isolate(ServerHostOptions options, IConfigurationSection directory)
     {
         options.Id = 1;
         options.Members = new() { ["1"] = ReserveAddress() };
         options.ListenAddress = "";
-        options.DataDirectory = _directory.FullName;
+        // A machine may put its files beside the data directory, so that is one level down.
+        options.DataDirectory = _directory.CreateSubdirectory("data").FullName;
+        var real = directory.Value;
+        directory.Value = options.DataDirectory;
+        _undo = () => directory.Value = real;
         options.Start = ServerStart.Init;
         options.WaitForAllMembers = false;
         // The certificates of a deployment are not valid for this address, and a test's machine may lack them.
@@ -28,6 +36,7 @@ internal sealed class TemporaryServer : IDisposable
 
     public void Dispose()
     {
+        Interlocked.Exchange(ref _undo, null)?.Invoke();
         _reservation.Dispose();
         try
         {
