@@ -55,7 +55,8 @@ public sealed class ClassTest<T>
         where TException : Exception => new(_tested with { Exceptions = [.. _tested.Exceptions, typeof(TException)] });
 
     /// <summary>
-    /// Excuses a harmless use of the clock, of chance or of the environment. The servers must still agree.
+    /// Excuses a harmless use of the clock, of chance, of a culture's order or of the environment, or a command without
+    /// a <see cref="Call"/>. The servers must still agree.
     /// </summary>
     /// <param name="member">A type or a method, such as <c>Audit</c> or <c>Audit.Write</c>.</param>
     public ClassTest<T> Excuse(string member)
@@ -68,8 +69,8 @@ public sealed class ClassTest<T>
     public ClassTest<T> WithoutAwkwardArguments() => new(_tested with { DrawsAwkward = false });
 
     /// <summary>
-    /// Chooses where warnings go: a use of time zones or of a culture's order, a number that stops the servers, and
-    /// what a recording leaves open. By default, they go to the standard error, which a test runner may hide.
+    /// Chooses where warnings go: a use of time zones, a number that stops the servers, and what a recording leaves
+    /// open. By default, they go to the standard error, which a test runner may hide.
     /// </summary>
     /// <param name="report">Gets each warning. Throw in it to fail the test.</param>
     public ClassTest<T> OnWarning(Action<string> report)
@@ -146,7 +147,8 @@ public sealed class ClassTest<T>
 
     /// <summary>Runs seeds one after the other, until one fails.</summary>
     /// <exception cref="ClassTestException">
-    /// A seed has failed, the class uses the clock or chance, or a method has refused every call.
+    /// A seed has failed, the class uses the clock, chance or a culture's order, a command has no call, or a method has
+    /// refused every call.
     /// </exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
     {
@@ -179,7 +181,9 @@ public sealed class ClassTest<T>
 
         foreach (var scan in _tested.AllScans)
         {
-            if ((ClassMistakes.OfMachine(scan) ?? ClassMistakes.OfProcess(scan)) is var (property, advice))
+            var mistake = ClassMistakes.OfMachine(scan) ?? ClassMistakes.OfProcess(scan)
+                ?? ClassMistakes.OfCulture(scan);
+            if (mistake is var (property, advice))
                 throw new ClassTestException(null, $"{property}: no seed shows a difference, but {advice}");
         }
 
@@ -189,6 +193,14 @@ public sealed class ClassTest<T>
         {
             throw new ClassTestException(
                 null, $"{untested} has refused every call, so its work is not tested. Draw arguments that it accepts.");
+        }
+
+        if (_tested.UncalledCommands.ToArray() is [var first, ..] commands)
+        {
+            throw new ClassTestException(
+                null,
+                $"The test never runs {string.Join(", ", commands.AsEnumerable())}. Give each command a "
+                + $"{nameof(Call)}, or leave it out with {nameof(Excuse)}(\"{first}\").");
         }
 
         foreach (var warning in _tested.AllScans.SelectMany(ClassMistakes.WarningsOf))

@@ -110,17 +110,29 @@ public sealed partial class ClassWarningTests
         Assert.All(spans, span => Assert.Equal("Add", span.GetTagItem("raftkv.method")));
     });
 
+    [Theory]
+    [InlineData("Names.First", "Names.Sort uses List.Sort")]
+    [InlineData("Names.Sort", "Names.First uses Enumerable.OrderBy")]
+    public void The_order_of_a_culture_fails_the_test(string excused, string mistake) => Assert.Contains(
+        mistake, Assert.Throws<ClassTestException>(() => TestOfNames().Excuse(excused).Run(lastSeed: 1)).Message,
+        StringComparison.Ordinal);
+
     [Fact]
-    public void Time_zones_and_the_order_of_a_culture_are_warnings_and_a_generated_regex_is_none()
+    public void A_command_without_a_call_fails_the_test() => Assert.StartsWith(
+        "The test never runs Names.SortOrdinally.",
+        Assert.Throws<ClassTestException>(
+            () => TestOfNames().Excuse("Names.First").Excuse("Names.Sort").Run(lastSeed: 1)).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public void A_time_zone_is_a_warning_and_a_generated_regex_is_none()
     {
         List<string> warnings = [];
-        new ClassTest<Names>().Call((names, _) => names.Add("ann")).OnWarning(warnings.Add).Run(lastSeed: 1);
-        Assert.Equal(
-            [
-                "Names.First uses Enumerable.OrderBy", "Names.HasZone uses TimeZoneInfo.TryFindSystemTimeZoneById",
-                "Names.Sort uses List.Sort",
-            ],
-            warnings.Select(warning => warning.Split(',')[0]).Order(StringComparer.Ordinal));
+        TestOfNames().Excuse("Names.First").Excuse("Names.Sort").Excuse("Names.SortOrdinally").OnWarning(warnings.Add)
+            .Run(lastSeed: 1);
+        Assert.StartsWith(
+            "Names.HasZone uses TimeZoneInfo.TryFindSystemTimeZoneById", Assert.Single(warnings),
+            StringComparison.Ordinal);
     }
 
     [Fact]
@@ -144,6 +156,8 @@ public sealed partial class ClassWarningTests
         Assert.All(uses, use => Assert.Contains(
             "stops a server", Assert.Throws<ClassTestException>(use).Message, StringComparison.Ordinal));
     }
+
+    private static ClassTest<Names> TestOfNames() => new ClassTest<Names>().Call((names, _) => names.Add("ann"));
 
     [ClassVersion(1)]
     private class One

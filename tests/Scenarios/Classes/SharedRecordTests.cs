@@ -91,7 +91,7 @@ public sealed class SharedRecordTests
     {
         List<string> warnings = [];
         new ClassTest<Fleet>().Call((f, _) => f.RollOut(50, length)).WithoutAwkwardArguments()
-            .OnWarning(warnings.Add).Run(lastSeed: 1);
+            .Excuse("Fleet.Withdraw").OnWarning(warnings.Add).Run(lastSeed: 1);
         Assert.Equal(count, warnings.Count);
         Assert.All(warnings, text => Assert.Contains("in the field _devices.Target. ", text, StringComparison.Ordinal));
     }

@@ -71,7 +71,8 @@ public sealed class VersionedProofTests
 
     private static ClassTest<T> TestOf<T>()
         where T : Subject, new() =>
-        new ClassTest<T>().Call((it, draw) => it.Add(new Person($"p{draw.Choose("name", 5)}")));
+        new ClassTest<T>().Call((it, draw) => it.Add(new Person($"p{draw.Choose("name", 5)}")))
+            .Excuse($"{typeof(T).Name}.Redeem");
 
     private static void Finds<T>(ClassTest<T> test, params string[] texts)
         where T : class, new()

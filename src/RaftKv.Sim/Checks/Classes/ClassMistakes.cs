@@ -55,6 +55,12 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
         ? (ProcessHash, $"{scan.Name} uses {hash}, which may give each process another number. Use XxHash3 or SHA256.")
         : null;
 
+    /// <summary>Like <see cref="OfMachine"/>, for an order of strings. Most drawn strings have one order.</summary>
+    public static (string Property, string Advice)? OfCulture(CodeScan scan) => scan.CultureOrder is { } order
+        ? (Culture, $"{scan.Name} uses {order}, which orders strings by a culture. That order differs between "
+            + "machines. Pass StringComparer.Ordinal or StringComparison.Ordinal.")
+        : null;
+
     /// <summary>Finds uses of data that each machine has its own copy of. Equal machines agree all the same.</summary>
     public static IEnumerable<string> WarningsOf(CodeScan scan)
     {
@@ -62,12 +68,6 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
         {
             yield return $"{scan.Name} uses {zone}, which reads the rules of a time zone from the machine. Servers "
                 + "with other rules differ, and so does a replay after an update. Let the client pass the time in UTC.";
-        }
-
-        if (scan.CultureOrder is { } order)
-        {
-            yield return $"{scan.Name} uses {order}, which orders strings by a culture. That order differs between "
-                + "machines. Pass StringComparer.Ordinal or StringComparison.Ordinal.";
         }
     }
 

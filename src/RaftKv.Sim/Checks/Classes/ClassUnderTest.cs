@@ -56,6 +56,12 @@ internal sealed record ClassUnderTest
     /// <summary>The exceptions that methods throw on purpose.</summary>
     public IReadOnlyList<Type> Exceptions { get; init; } = [];
 
+    /// <summary>The commands that a client may call, but that have neither a call nor an excuse.</summary>
+    public IEnumerable<ClassMethod> UncalledCommands => Class.Methods.Where(method =>
+        method is { IsQuery: false, IsTimer: false } && Class.Rules.Has(method)
+        && Calls.All(call => call.Method != method) && !_excused.Contains($"{method}")
+        && !_excused.Contains(method.Info.DeclaringType!.Name));
+
     /// <summary>The oldest code that can run a version.</summary>
     public ReplicatedClass ReleaseOf(HostedVersion version) =>
         Older.FirstOrDefault(code => code.Newest.Number >= version.Number) ?? Class;
