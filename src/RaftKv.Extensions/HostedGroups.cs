@@ -33,6 +33,21 @@ public sealed class HostedGroups<TResult>
     /// </summary>
     private TimeSpan TimeForAnswer => _expected!.Options.MemberCallTimeout;
 
+    private GroupId OnlyGroup => Count == 1
+        ? GroupId.First
+        : throw new InvalidOperationException($"The state machine has {Count} groups, so name one.");
+
+    /// <summary>Submits a command to the only group, like the overload with a group.</summary>
+    /// <exception cref="InvalidOperationException">There are several groups.</exception>
+    public Task<ProposalOutcome<TResult>> SubmitAsync(
+        ReadOnlyMemory<byte> command, CancellationToken cancellationToken) =>
+        SubmitAsync(OnlyGroup, command, timeout: null, cancellationToken);
+
+    /// <inheritdoc cref="SubmitAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+    public Task<ProposalOutcome<TResult>> SubmitAsync(
+        ReadOnlyMemory<byte> command, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        SubmitAsync(OnlyGroup, command, timeout, cancellationToken);
+
     /// <summary>Submits a command at any server, with the default timeout.</summary>
     /// <inheritdoc cref="SubmitAsync(GroupId, ReadOnlyMemory{byte}, TimeSpan?, CancellationToken)"/>
     public Task<ProposalOutcome<TResult>> SubmitAsync(
@@ -85,6 +100,17 @@ public sealed class HostedGroups<TResult>
             return new(ProposalStatus.Unknown, default, NodeId.None, NotRunning);
         }
     }
+
+    /// <summary>Queries the only group, like the overload with a group.</summary>
+    /// <exception cref="InvalidOperationException">There are several groups.</exception>
+    public Task<(ReadOutcome Outcome, TResult? Answer)> ReadAsync(
+        ReadOnlyMemory<byte> query, CancellationToken cancellationToken) =>
+        ReadAsync(OnlyGroup, query, timeout: null, cancellationToken);
+
+    /// <inheritdoc cref="ReadAsync(ReadOnlyMemory{byte}, CancellationToken)"/>
+    public Task<(ReadOutcome Outcome, TResult? Answer)> ReadAsync(
+        ReadOnlyMemory<byte> query, TimeSpan? timeout = null, CancellationToken cancellationToken = default) =>
+        ReadAsync(OnlyGroup, query, timeout, cancellationToken);
 
     /// <summary>Queries the state machine at any server, with the default timeout.</summary>
     /// <inheritdoc cref="ReadAsync(GroupId, ReadOnlyMemory{byte}, TimeSpan?, CancellationToken)"/>

@@ -27,8 +27,8 @@ public sealed class TemporaryMachineTests
             : services.AddStateMachine<string>(raft, (_, _) => new Text(slip)));
         var text = host.Services.GetRequiredService<HostedGroups<string>>();
 
-        await text.SubmitAsync(GroupId.First, _command);
-        var second = await text.SubmitAsync(GroupId.First, _command);
+        await text.SubmitAsync(_command);
+        var second = await text.SubmitAsync(_command);
 
         Assert.Equal((ProposalStatus.Applied, isRight), (second.Status, second.Result == "xx"));
         await host.StopAsync();
@@ -60,6 +60,8 @@ public sealed class TemporaryMachineTests
         using var host = await StartAsync((services, raft) => services.AddAsyncStateMachine(raft, Create, groups: 2));
 
         Assert.Equal(2, directories.Count(Directory.Exists));
+        await Assert.ThrowsAsync<InvalidOperationException>(
+            () => host.Services.GetRequiredService<HostedGroups<int>>().ReadAsync(_command));
         await host.StopAsync();
 
         Assert.DoesNotContain(directories, Directory.Exists);

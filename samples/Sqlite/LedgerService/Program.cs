@@ -14,7 +14,7 @@ app.MapPost("/payments", async (Payment payment, HostedGroups<Account> ledger, C
 {
     if (payment.Problem(app.Configuration) is { } problem)
         return Results.Text(problem, statusCode: 400);
-    var outcome = await ledger.SubmitAsync(GroupId.First, payment.ToBytes(), aborted);
+    var outcome = await ledger.SubmitAsync(payment.ToBytes(), aborted);
     return outcome.Status == ProposalStatus.Applied
         ? Results.Ok(outcome.Result)
         : Results.Text($"{outcome.Status}: {outcome.Reason}", statusCode: 503);
@@ -22,7 +22,7 @@ app.MapPost("/payments", async (Payment payment, HostedGroups<Account> ledger, C
 
 app.MapGet("/accounts/{name}", async (string name, HostedGroups<Account> ledger, CancellationToken aborted) =>
 {
-    var (outcome, account) = await ledger.ReadAsync(GroupId.First, Encoding.UTF8.GetBytes(name), aborted);
+    var (outcome, account) = await ledger.ReadAsync(Encoding.UTF8.GetBytes(name), aborted);
     return outcome.Status == ReadStatus.Ready
         ? Results.Ok(account)
         : Results.Text($"{outcome.Status}", statusCode: 503);

@@ -55,6 +55,8 @@ internal sealed class MachineRole<TResult>(
         return machines.ReleaseAsync();
     }
 
+    public override void EndWaits() => groups.End();
+
     public override void DisposeClients() => groups.End();
 
     public override void Dispose()

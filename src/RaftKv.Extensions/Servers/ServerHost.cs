@@ -325,6 +325,8 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
             return;
         LogFault(Role.Log, Role.Name, fault);
         Environment.ExitCode = 1;
+        // The host stops this server only after its web server, which waits for these callers.
+        Role.EndWaits();
         _ = Task.Run(lifetime.StopApplication);
     }
 }

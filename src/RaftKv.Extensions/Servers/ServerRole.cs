@@ -61,6 +61,11 @@ internal abstract class ServerRole(ServerSetup setup, IServiceProvider services)
     /// <summary>Opens further ports. By then, the cluster would notice the loss of this node's data.</summary>
     public virtual Task OpenAsync(HostedNode host, NodePlatform platform) => Task.CompletedTask;
 
+    /// <summary>Answers the callers that wait for this server, because it has failed. Any thread may call it.</summary>
+    public virtual void EndWaits()
+    {
+    }
+
     /// <summary>Ends the role's clients, before the node stops.</summary>
     public virtual Task CloseAsync(bool hasFailed) => Task.CompletedTask;
 

@@ -87,6 +87,18 @@ public sealed class SubmittingHostTests : IDisposable
     }
 
     [Fact]
+    public async Task A_server_that_fails_after_the_start_of_its_host_answers_its_callers()
+    {
+        var host = await _rig.StartAsync(services => services.AddStateMachine<long>(
+            _rig.Section(1, members: 1, "Start=Auto"), (_, _) => throw new FormatException()));
+
+        var outcome = await GroupsOf(host).SubmitAsync(new byte[] { 1 }, TimeSpan.FromDays(1))
+            .WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.Equal(ProposalStatus.NotLeader, outcome.Status);
+    }
+
+    [Fact]
     public async Task A_server_that_has_applied_a_command_which_it_refuses_is_degraded()
     {
         var host = await StartAsync(1, members: 1, "Start=Init");

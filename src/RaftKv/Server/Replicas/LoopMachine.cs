@@ -32,8 +32,16 @@ internal sealed class LoopMachine<TResult>(IStateMachine<TResult> machine) : IRe
     {
         if (_slices is not null)
             return _slices.TryApply(command.Index, command.Data, out result);
-        result = machine.Apply(command.Index, command.Data);
-        return true;
+        try
+        {
+            result = machine.Apply(command.Index, command.Data);
+            return true;
+        }
+        catch (Exception failure)
+        {
+            FailedEntry.Mark(failure, command.Index);
+            throw;
+        }
     }
 
     public Task ApplyAsync(LogEntry command)

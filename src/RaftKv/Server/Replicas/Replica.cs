@@ -360,7 +360,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     {
         if (_stopped || LostFileException.IsCauseOf(fault))
             return;
-        _fault = $"the replica has stopped: {fault.Message.ReplaceLineEndings(" ")}";
+        _fault = $"the replica has stopped: {FailedEntry.Describe(fault).ReplaceLineEndings(" ")}";
         Notices.Failed(fault);
         Dispose();
         try

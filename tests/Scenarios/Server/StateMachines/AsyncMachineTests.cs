@@ -168,6 +168,8 @@ public sealed class AsyncMachineTests
 
         Assert.Equal(ProposalStatus.Unknown, (await fatal).Status);
         await rig.UntilAsync(() => fault is FormatException, Rig.Moment);
+        var named = $"the command in entry {alone.Replica.Applied.Next} has thrown FormatException";
+        Assert.Contains(rig.Lines, line => $"{line}".Contains(named, StringComparison.Ordinal));
     });
 
     [Fact]

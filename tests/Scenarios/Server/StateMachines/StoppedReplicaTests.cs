@@ -13,7 +13,7 @@ namespace RaftKv.Scenarios.Server.StateMachines;
 /// <summary>A replica that a fault has stopped does not hide it.</summary>
 public sealed class StoppedReplicaTests
 {
-    private const string Fault = "the replica has stopped: my bug";
+    private const string Fault = "the replica has stopped: the command in entry 3 has thrown FormatException: my bug";
 
     [Fact]
     public void Its_status_and_its_refusals_name_the_fault()

@@ -33,7 +33,16 @@ internal sealed class CommandBatch<TResult>
         var began = time.GetTimestamp();
         foreach (var command in _commands)
         {
-            _results.Enqueue(await machine.ApplyAsync(command.Index, command.Data, stopping));
+            try
+            {
+                _results.Enqueue(await machine.ApplyAsync(command.Index, command.Data, stopping));
+            }
+            catch (Exception failure)
+            {
+                FailedEntry.Mark(failure, command.Index);
+                throw;
+            }
+
             stopping.ThrowIfCancellationRequested();
             if (time.GetElapsedTime(began) >= _longest)
                 break;

@@ -166,7 +166,7 @@ internal sealed class ReplicaNotices(
 
     /// <summary>Logs a fault. The message of a failed disk is enough; all other faults get their stack, too.</summary>
     public void Failed(Exception fault) =>
-        ReplicaLog.Failed(logger, name, fault.Message, fault is IOException ? null : fault);
+        ReplicaLog.Failed(logger, name, FailedEntry.Describe(fault), fault is IOException ? null : fault);
 
     private void LogRoleChange()
     {
