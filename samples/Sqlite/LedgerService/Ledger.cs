@@ -34,8 +34,6 @@ public sealed class Ledger(string path) : IAsyncStateMachine<Account>, IDisposab
 
     public bool WaitsForDiskSpace => _space.IsAwaited;
 
-    public bool ChecksOnlyFormat => true;
-
     private bool IsInTransaction => SQLitePCL.raw.sqlite3_get_autocommit(_database.Handle) == 0;
 
     public string? WhyUnreadable(ReadOnlyMemory<byte> command)

@@ -28,9 +28,6 @@ internal sealed class MachineRole<TResult>(
     /// </summary>
     public override Func<Task>? Leave => _node is null ? null : _node.HandOverAsync;
 
-    public override string? Doubt =>
-        _node?.Replicas.Select(replica => replica.Replay?.Fault).FirstOrDefault(fault => fault is not null);
-
     public override Task RecoverAsync(ServerRecovery recovery, NodePlatform platform) =>
         recovery.RecoverGroupsAsync(machines, Options.DataDirectory);
 

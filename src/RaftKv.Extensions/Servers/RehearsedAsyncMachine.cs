@@ -20,8 +20,6 @@ internal sealed class RehearsedAsyncMachine<TResult>(Func<IAsyncStateMachine<TRe
 
     public bool WaitsForDiskSpace => _machine.WaitsForDiskSpace;
 
-    public bool ChecksOnlyFormat => _machine.ChecksOnlyFormat;
-
     public string? WhyUnreadable(ReadOnlyMemory<byte> command) => _machine.WhyUnreadable(command);
 
     public ValueTask ClearAsync(CancellationToken cancellationToken) => _machine.ClearAsync(cancellationToken);

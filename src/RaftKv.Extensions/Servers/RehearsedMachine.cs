@@ -19,8 +19,6 @@ internal sealed class RehearsedMachine<TResult>(Func<IStateMachine<TResult>> cre
 
     public ulong StateHash => _machine.StateHash;
 
-    public bool ChecksOnlyFormat => _machine.ChecksOnlyFormat;
-
     public string? WhyUnreadable(ReadOnlyMemory<byte> command) => _machine.WhyUnreadable(command);
 
     public TResult Apply(LogIndex index, ReadOnlyMemory<byte> command)

@@ -128,7 +128,7 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
             return context.Failure(missing);
         // A readiness probe lets a problem of all servers pass. The general check still tells of it.
         string?[] warnings = query.Length == 0 ? [.. report.SharedProblems, _health.LackOfSpace] : [];
-        var warning = string.Join("; ", warnings.Append(conflict).Append(Role.Doubt).OfType<string>());
+        var warning = string.Join("; ", warnings.Append(conflict).OfType<string>());
         return warning.Length == 0 ? HealthCheckResult.Healthy() : HealthCheckResult.Degraded(warning);
     }
 

@@ -68,6 +68,9 @@ internal sealed class ServerHostOptions : ServerSettings
     /// <summary>Whether snapshots and comparisons use a second instance, so that calls do not wait for them.</summary>
     public bool KeepShadow { get; set; }
 
+    /// <inheritdoc cref="ReplicaOptions.AcceptRefusedThroughEntry"/>
+    public long AcceptRefusedThroughEntry { get; set; }
+
     /// <summary>All problems of the settings of a server.</summary>
     /// <param name="content">What the server replicates.</param>
     /// <param name="isSet">Whether the user has given a setting.</param>
@@ -82,6 +85,7 @@ internal sealed class ServerHostOptions : ServerSettings
         var server = ToLibraryOptions(joins: Start == ServerStart.Join);
         server = server with
         {
+            Replica = server.Replica with { AcceptRefusedThroughEntry = AcceptRefusedThroughEntry },
             Storage = server.Storage with { History = History() },
             KeyValue = server.KeyValue with { Class = hosted },
             Permissions = Permissions is null ? null : PermissionSettings.Read(Permissions),
@@ -134,6 +138,8 @@ internal sealed class ServerHostOptions : ServerSettings
     {
         if (content.Class is null && SettingOfClasses() is { } ofClasses)
             yield return ofClasses;
+        if (content.HasStore && AcceptRefusedThroughEntry != 0)
+            yield return new(nameof(AcceptRefusedThroughEntry), "applies only to a state machine. Leave it out.");
         if (KeepShadow && content.Class is { Newest.Number: 0 } unversioned)
             yield return new(nameof(KeepShadow), $"needs a version. Give {unversioned.Name} [ClassVersion(1)].");
         foreach (var setting in _ofStore.Where(setting => !content.HasStore && isSet(setting)))

@@ -31,9 +31,6 @@ internal abstract class ServerRole(ServerSetup setup, IServiceProvider services)
     /// <summary>Says why the program cannot serve yet, although the node may be healthy.</summary>
     public virtual string? Missing => null;
 
-    /// <summary>Why the state may be wrong, although the server goes on. Any thread may ask.</summary>
-    public virtual string? Doubt => null;
-
     public ServerHostOptions Options { get; } = setup.Options;
 
     public KvServerOptions Server { get; } = setup.Server;

@@ -221,17 +221,11 @@ internal enum Situation
     /// <summary>An old build refuses a call, because it cannot get past a committed command.</summary>
     HeldUpServerRefuses,
 
-    /// <summary>An old build that checks only formats stops before a stored command.</summary>
+    /// <summary>An old build stops before a stored command that it refuses.</summary>
     OldBuildStops,
 
-    /// <summary>Another old build applies such a command, and reports a fault.</summary>
+    /// <summary>An old build applies such a command, because its operator has accepted it.</summary>
     OldBuildAppliesUnreadable,
-
-    /// <summary>A server starts from a snapshot that contains such a command, and still has the fault.</summary>
-    SuspectSnapshotRestored,
-
-    /// <summary>A leader with that fault hands over to a sound voter.</summary>
-    SuspectLeaderLeaves,
 
     /// <summary>An asynchronous state machine applies several commands in one batch.</summary>
     CommandsBatched,

@@ -8,8 +8,7 @@ namespace RaftKv.Storage;
 /// The durable state of one group: its entries and hard state in the node's log, and the snapshot that replaces the
 /// beginning of its log.
 /// </summary>
-internal sealed class Persister(
-    NodeStorage node, GroupLog log, OpenDisk disk, SnapshotStore snapshots, SuspectFile suspicion) : IDisposable
+internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, SnapshotStore snapshots) : IDisposable
 {
     private long _appendedToken;
     private bool _isAlone;
@@ -70,9 +69,6 @@ internal sealed class Persister(
 
     /// <inheritdoc cref="NodeStorage.Promises"/>
     public PromiseFile Promises => node.Promises;
-
-    /// <summary>Says whether the state is suspect. Each snapshot of such a state is marked.</summary>
-    public SuspectFile Suspicion => suspicion;
 
     /// <summary>The compacted entries that the group keeps for followers.</summary>
     public SpillStore Spill { get; } = new(node.Account.Limit(disk, DiskUse.Spill), log.Id, node.Options.Sizes);
@@ -136,16 +132,7 @@ internal sealed class Persister(
     /// <exception cref="DiskFullException">The node's disk has no room for it.</exception>
     public ValueTask<long?> SaveSnapshotAsync(
         SnapshotId id, ISnapshotCut cut, Func<Task> takeTurn, bool isChanges = false, bool isOptional = false) =>
-        node.Watch(async () =>
-        {
-            if (suspicion.Entry > LogIndex.Zero)
-                await MarkAsync(id, suspicion.Entry);
-            return await snapshots.SaveAsync(id, cut, takeTurn, isChanges, isOptional);
-        });
-
-    /// <summary>Marks a snapshot as suspect because of an entry, before it becomes durable.</summary>
-    /// <exception cref="DiskFullException">The node's disk has no room for the mark.</exception>
-    public Task MarkAsync(SnapshotId id, LogIndex entry) => suspicion.MarkAsync(id.Index, entry, SnapshotInForce.Index);
+        node.Watch(() => snapshots.SaveAsync(id, cut, takeTurn, isChanges, isOptional));
 
     /// <inheritdoc cref="SnapshotStore.ForgetReaders"/>
     public void ForgetSnapshotReaders(Func<NodeId, bool> hasLeft) => snapshots.ForgetReaders(hasLeft);

@@ -78,7 +78,7 @@ internal sealed record DroppedEntry(Term Term, LogIndex Index, string Reason) : 
         new() { Unreadable = new() { Index = Index.Value, Reason = Reason } };
 }
 
-/// <summary>A leader warns that the snapshot which it sends contains an entry that its build has refused.</summary>
+/// <summary>A leader of release 0.12.0 warns that its snapshot contains an entry that its build has refused.</summary>
 internal sealed record SuspectSnapshot(Term Term, LogIndex Snapshot, LogIndex Entry) : CommandMessage(Term)
 {
     public override string ToString() => $"the snapshot at {Snapshot} is suspect because of entry {Entry}";

@@ -65,7 +65,7 @@ public sealed class ClusterRecoveryTests
     }
 
     [Fact]
-    public void Unreadable_entries_are_listed_and_skipped()
+    public void An_unreadable_entry_is_listed_and_stops_the_recovery_until_it_is_accepted()
     {
         _lives = new StorageBench();
         Assert.True(_lives.Run(LifeOfAMemberAsync));
@@ -87,9 +87,16 @@ public sealed class ClusterRecoveryTests
             var found = await StoredMembers.ReadAsync(
                 Cluster, _self.Id, _options, disk, new Indexes().WhyUnreadable);
             Assert.Equal([new UnreadableEntry(new(10), new(3), "no such command")], found.Unreadable);
-            await RecoverAsync(disk);
+            await Assert.ThrowsAsync<InvalidDataException>(() => RecoverAsync(disk));
         }));
-        Assert.True(_lives.Run(disk => CheckAsync(disk, [2, 3, 4, 5, 6, 7, 8, 9, 11])));
+        Assert.True(_lives.Run(async disk =>
+        {
+            using var recovery = await ClusterRecovery.OpenAsync(Cluster, _self, _options, disk, new Chance());
+            recovery.AcceptRefusedThroughEntry = 10;
+            await recovery.AddAsync(GroupId.First, new Indexes { RefusesOnlyByLimit = true });
+            await recovery.CompleteAsync();
+        }));
+        Assert.True(_lives.Run(disk => CheckAsync(disk, [2, 3, 4, 5, 6, 7, 8, 9, 10, 11])));
     }
 
     [Fact]
@@ -202,12 +209,14 @@ public sealed class ClusterRecoveryTests
 
         public List<byte> Applied { get; } = [];
 
+        public bool RefusesOnlyByLimit { get; init; }
+
         public string? WhyUnreadable(ReadOnlyMemory<byte> command) =>
             command.Span[0] == Unreadable ? "no such command" : null;
 
         public bool Apply(LogIndex index, ReadOnlyMemory<byte> command)
         {
-            if (WhyUnreadable(command) is { } problem)
+            if (!RefusesOnlyByLimit && WhyUnreadable(command) is { } problem)
                 throw new InvalidDataException(problem);
             Applied.Add((byte)index.Value);
             return true;

@@ -48,7 +48,7 @@ public sealed class NewerCommandTests
         _world.Nodes[0].Start();
         Until(() => _failures[0] is not null);
 
-        Assert.Equal(_problem, _failures[0]!.Message);
+        Assert.Contains(_problem.TrimEnd('.'), _failures[0]!.Message, StringComparison.Ordinal);
         Assert.Equal((0, 0L), (_stores[0].SessionCount, _stores[0].TimeMs));
     }
 

@@ -1,5 +1,4 @@
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
@@ -7,7 +6,7 @@ using Xunit;
 
 namespace RaftKv.SystemTests.StateMachines;
 
-/// <summary>The calls of a hosted state machine that wait for a leader, and its health after a rollback.</summary>
+/// <summary>The calls of a hosted state machine that wait for a leader, and a stricter limit.</summary>
 public sealed class SubmittingHostTests : IDisposable
 {
     private static readonly GroupId _first = GroupId.First;
@@ -99,17 +98,16 @@ public sealed class SubmittingHostTests : IDisposable
     }
 
     [Fact]
-    public async Task A_server_that_has_applied_a_command_which_it_refuses_is_degraded()
+    public async Task A_setting_accepts_a_stored_command_that_a_stricter_limit_refuses()
     {
         var host = await StartAsync(1, members: 1, "Start=Init");
         await GroupsOf(host).SubmitAsync(_first, new byte[] { 50 });
         await host.StopAsync();
 
-        var stricter = await StartAsync(1, members: 1, "Start=Serve", largest: 10);
+        var stricter = await StartAsync(1, members: 1, "AcceptRefusedThroughEntry=10", largest: 10);
 
         Assert.Equal(50, (await GroupsOf(stricter).ReadAsync(_first, default)).Answer);
-        await Eventually.HoldsAsync(
-            "the server is degraded", async () => await HostRig.HealthOfAsync(stricter) == HealthStatus.Degraded);
+        await HostRig.UntilHealthyAsync(stricter);
     }
 
     private static HostedGroups<long> GroupsOf(IHost host) => host.Services.GetRequiredService<HostedGroups<long>>();

@@ -13,8 +13,6 @@ internal sealed class Tally(List<long> committed, TallyBuilds.Build build) : ISt
 
     public ulong StateHash { get; private set; } = 1;
 
-    public bool ChecksOnlyFormat => build.ChecksOnlyFormat;
-
     public static byte[] Command(long number, bool isNew) =>
         isNew ? [.. BitConverter.GetBytes(number), 1] : BitConverter.GetBytes(number);
 

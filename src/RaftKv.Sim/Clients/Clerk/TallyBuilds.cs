@@ -16,7 +16,6 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
 
     private readonly IDecisions _choose = world.Decisions.Stream(Lanes.Cluster.MachineDelays);
     private readonly Dictionary<int, Build> _running = [];
-    private readonly HashSet<Replica<int>> _cleared = [];
     private bool? _areMixed;
     private bool _hasCommittedNew;
     private bool _areAllUpgraded;
@@ -36,11 +35,11 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
     /// <summary>Chooses the build for a start.</summary>
     /// <param name="host">The host.</param>
     /// <param name="deploysOld">Whether the operator deploys the old build; <see langword="null"/>: draw it.</param>
-    public Build Start(int host, bool? deploysOld)
+    /// <param name="accepted">The last entry that the build may apply although it refuses it.</param>
+    public Build Start(int host, bool? deploysOld, LogIndex accepted)
     {
         var isOld = AreMixed && (deploysOld ?? _choose.Choose("old build of the tally", 2) == 1);
-        var checksOnlyFormat = isOld && _choose.Choose("the tally checks only formats", 2) == 1;
-        return _running[host] = new Build(this, isOld, checksOnlyFormat);
+        return _running[host] = new Build(this, isOld, accepted);
     }
 
     /// <summary>Draws whether a build writes its next command in the new format.</summary>
@@ -61,36 +60,19 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
         return _choose.Choose("other build of the tally", 8) == 7 ? !build.StartedOld : null;
     }
 
-    /// <summary>Draws whether a leader hands over to a server with a suspect state.</summary>
-    public bool DrawTransfer() => !HaveFaultsEnded && _choose.Choose("transfer of the tally", 2) == 1;
+    /// <summary>Draws whether the operator of a build that has stopped takes its refusal for a limit.</summary>
+    public bool DrawAcceptance() => !HaveFaultsEnded && _choose.Choose("acceptance for the tally", 2) == 1;
 
     /// <summary>Counts the leaders that leave because of a command.</summary>
     public void Watch(Replica<int> replica) => replica.Notices.Noticed += kind =>
     {
         if (kind == NoticeKind.EntryRefused)
             situations.Reach(Situation.LeaderYieldsToOldBuilds);
-        if (kind == NoticeKind.Transferred && replica.Replay!.Fault is not null)
-            situations.Reach(Situation.SuspectLeaderLeaves);
     };
-
-    /// <summary>Notes that the operator deletes the mark of a replica that has stopped.</summary>
-    public void NoteCleared(Replica<int> replica) => _cleared.Add(replica);
-
-    /// <summary>Requires that a start from a suspect snapshot of the last start still has the fault.</summary>
-    public void RequireSameSuspicion(Replica<int> last, Replica<int> started)
-    {
-        var (snapshot, entry) = (started.Raft.Snapshot, last.Replay!.SuspectEntry);
-        var wasSuspect = entry > LogIndex.Zero && !last.State.IsRestoring && !_cleared.Remove(last);
-        if (!wasSuspect || entry > snapshot.Index || last.Raft.Snapshot != snapshot)
-            return;
-        situations.Reach(Situation.SuspectSnapshotRestored);
-        if (started.Replay!.Fault is null)
-            world.Fail(Property, $"a start from snapshot {snapshot} forgets that entry {entry} was refused");
-    }
 
     private void NoteApplied(Build build, LogIndex index)
     {
-        if (build.IsOld && (build.ChecksOnlyFormat || !build.HasReportedFault()))
+        if (build.IsOld && index > build.Accepted)
             world.Fail(Property, $"an old build applies entry {index}");
         if (build.IsOld)
             situations.Reach(Situation.OldBuildAppliesUnreadable);
@@ -98,16 +80,13 @@ internal sealed class TallyBuilds(SimWorld world, SeedConfiguration configuratio
     }
 
     /// <summary>The build of one start.</summary>
-    internal sealed class Build(TallyBuilds all, bool startedOld, bool checksOnlyFormat)
+    internal sealed class Build(TallyBuilds all, bool startedOld, LogIndex accepted)
     {
         public bool StartedOld => startedOld;
 
         public bool IsOld => startedOld && !all.AreAllUpgraded;
 
-        public bool ChecksOnlyFormat => checksOnlyFormat;
-
-        /// <summary>Says whether the replica's status has a fault.</summary>
-        public Func<bool> HasReportedFault { get; set; } = static () => false;
+        public LogIndex Accepted => accepted;
 
         /// <summary>The last entry with a new command that this start has applied.</summary>
         public LogIndex LastNewCommand { get; private set; }

@@ -157,10 +157,11 @@ internal sealed class TallyService
     }
 
     private async Task StartAsync(
-        int host, RaftNode node, ReplicaOptions options, NodePlatform platform, bool? deploysOld)
+        int host, RaftNode node, ReplicaOptions options, NodePlatform platform, bool? deploysOld,
+        LogIndex accepted = default)
     {
         var members = _cluster.Addresses.Take(_nodes).Select((at, i) => new Member(new(i + 1), at, MemberRole.Voter));
-        var build = _builds.Start(host, deploysOld);
+        var build = _builds.Start(host, deploysOld, accepted);
         var tally = new Tally(_committed, build);
         var slow = _configuration.Operations!.HasSlowTally ? CreateSlow(host, build, platform) : null;
         Replica<int>? replica = null;
@@ -175,6 +176,7 @@ internal sealed class TallyService
             SnapshotEveryEntries = slow is null ? 3 : 5,
             SnapshotLogPercent = 0,
             TrailingEntries = 0,
+            AcceptRefusedThroughEntry = accepted.Value,
         };
         replica = slow is null
             ? await node.StartGroupAsync(_group, own, tally, checks)
@@ -184,11 +186,8 @@ internal sealed class TallyService
         if (platform.Loop.IsStopped)
             return;
         _hasData[host] = true;
-        if (_running.TryGetValue(host, out var earlier))
-            _builds.RequireSameSuspicion(earlier.Replica, replica);
         _builds.Watch(replica);
         var running = _running[host] = new Running(replica, build, State);
-        build.HasReportedFault = () => replica.Replay!.Fault is not null;
         replica.Failed += OnFailed;
         checks.Started(replica.Raft);
         if (slow is not null || _builds.AreMixed)
@@ -198,7 +197,7 @@ internal sealed class TallyService
 
         void OnFailed(Exception failure)
         {
-            if (failure is not InvalidDataException || !build.ChecksOnlyFormat)
+            if (failure is not InvalidDataException || !build.StartedOld)
             {
                 _cluster.Hosts[host].FaultHandler!(failure);
                 return;
@@ -206,24 +205,18 @@ internal sealed class TallyService
 
             // The operator follows the advice.
             _cluster.Situations.Reach(Situation.OldBuildStops);
-            Deploy(isOld: false);
+            Restart(isOld: _builds.DrawAcceptance(), acceptedThrough: replica.Applied.Next);
         }
 
-        async void Deploy(bool isOld)
+        void Deploy(bool isOld) => Restart(isOld, LogIndex.Zero);
+
+        async void Restart(bool isOld, LogIndex acceptedThrough)
         {
-            var clearsMark = _world.Now >= _configuration.Faults.Duration && replica.Replay!.Fault is not null;
             checks.Stopped();
             try
             {
                 await node.StopGroupAsync(_group);
-                // The old build applies a new command correctly, so this is the manual's case of a stricter limit.
-                if (clearsMark)
-                {
-                    _builds.NoteCleared(replica);
-                    await node.Disk.DeleteAsync($"{SuspectFile.Prefix}{_group.Value}");
-                }
-
-                await StartAsync(host, node, options, platform, isOld);
+                await StartAsync(host, node, options, platform, isOld, acceptedThrough);
             }
             catch (ObjectDisposedException)
             {
@@ -248,28 +241,14 @@ internal sealed class TallyService
 
             if (replica.Raft.Role == Role.Leader)
                 replica.Background.Run(_ => AddAsync(running, submits: false));
-            if (replica.Raft.Role == Role.Leader && FindSuspect() is { } suspect && _builds.DrawTransfer())
-                replica.Background.Run(_ => replica.TransferAsync(suspect.Raft.Id));
             if (round % (2 * _nodes) != replica.Raft.Id.Value && !IsHeldUp(replica))
                 continue;
             replica.Background.Run(_ => AddAsync(running, submits: true));
             replica.Background.Run(_ => AddAsync(running, submits: true));
         }
-
-        if (!_builds.AreMixed)
-            return;
-        // After the faults, the operator clears each suspect state.
-        do
-            await Task.Delay(_configuration.ElectionTimeout * TimeoutsOfSubmission, time, stopping);
-        while (replica.Replay!.Fault is null);
-        deploy(false);
     }
 
-    private static bool IsHeldUp(Replica<int> replica) =>
-        ((IReplica)replica).CommandFaults.Any(fault => fault != replica.Replay!.Fault);
-
-    private Replica<int>? FindSuspect() => _running.OrderBy(each => each.Key).Select(each => each.Value.Replica)
-        .FirstOrDefault(each => each is { IsStopped: false, Replay.Fault: not null });
+    private static bool IsHeldUp(Replica<int> replica) => ((IReplica)replica).CommandFault is not null;
 
     private async Task<ProposalStatus> AddAsync(Running running, bool submits) =>
         (await AddAsync(running, ++_lastNumber, submits)).Status;

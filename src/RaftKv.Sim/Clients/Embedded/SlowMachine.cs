@@ -41,8 +41,6 @@ internal sealed class SlowMachine<TResult>(
 
     public ulong StateHash => State.StateHash;
 
-    public bool ChecksOnlyFormat => State.ChecksOnlyFormat;
-
     /// <summary>Draws no delay, a short one, or in one of so many calls one that is up to the longest.</summary>
     public static TimeSpan DrawDelay(IDecisions choose, int callsPerLongOne, TimeSpan longest)
     {

@@ -22,15 +22,9 @@ public interface IStateMachine<TResult>
     /// Why this program cannot apply a command; <see langword="null"/> if it can. A server asks before it stores a
     /// command, so that bytes from a stranger or from a newer release do not stop it later. The answer must depend on
     /// the command only, and cost little: it is asked for each command. By default, every command is accepted.
+    /// A server stops before a committed command that it refuses, so check only the format here, and no limits.
     /// </summary>
     string? WhyUnreadable(ReadOnlyMemory<byte> command) => null;
-
-    /// <summary>
-    /// Declares that <see cref="WhyUnreadable"/> refuses only formats that this build does not know, and has no limits
-    /// that a later build may tighten. Then a server stops before a committed command that it refuses, as after a
-    /// rollback. By default, it applies that command, and reports a fault.
-    /// </summary>
-    bool ChecksOnlyFormat => false;
 
     /// <summary>
     /// Answers a query from the current state without changing it. After a read barrier, the answer is linearizable.

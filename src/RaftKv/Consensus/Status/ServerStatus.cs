@@ -54,9 +54,6 @@ public sealed record ServerStatus(
     /// <summary>See <see cref="RaftOptions.ElectionPriority"/>.</summary>
     internal int ElectionPriority { get; init; } = RaftOptions.HighestPriority;
 
-    /// <summary>Whether the state contains a command that a build has applied although it refused it.</summary>
-    internal bool IsSuspect { get; init; }
-
     /// <summary>Whether a running replica has a user's own state machine. Only a store has sessions.</summary>
     internal bool HasOwnStateMachine => Connections is not null && MaxSessions == 0;
 

@@ -26,14 +26,14 @@ public sealed class ClusterRecovery : IDisposable
     /// <summary>The groups that are not added yet.</summary>
     public IReadOnlyCollection<GroupId> Groups => [.. _storage.Unopened];
 
+    /// <inheritdoc cref="ReplicaOptions.AcceptRefusedThroughEntry"/>
+    public long AcceptRefusedThroughEntry { get; set; }
+
     /// <summary>The fingerprint of the new cluster.</summary>
     internal ulong Founding { get; }
 
     /// <summary>Members that join the new cluster need ids above this one.</summary>
     internal int HighestId { get; private set; }
-
-    /// <summary>The commands that were left out so far.</summary>
-    internal List<UnreadableEntry> Unreadable { get; } = [];
 
     /// <summary>Throws if the data of a group belongs to another kind of state machine.</summary>
     internal Func<Recovered, Task> RequireOwnData { get; set; } = static _ => Task.CompletedTask;
@@ -53,13 +53,11 @@ public sealed class ClusterRecovery : IDisposable
             self with { Role = MemberRole.Voter },
             Configuration.RestoredFounding(entropy.NextUInt64()));
 
-    /// <summary>
-    /// Takes a snapshot of everything in a group's log. Commands that the state machine cannot read are left out;
-    /// <see cref="StoredMembers.Unreadable"/> lists them.
-    /// </summary>
+    /// <summary>Takes a snapshot of everything in a group's log.</summary>
     /// <param name="group">The group.</param>
     /// <param name="machine">The group's state machine in its initial state.</param>
     /// <exception cref="IOException">The disk fails or is damaged, or the node was never a member.</exception>
+    /// <exception cref="InvalidDataException">The state machine refuses a command, which may be committed.</exception>
     public Task AddAsync<TResult>(GroupId group, IStateMachine<TResult> machine) =>
         AddMachineAsync(group, new LoopMachine<TResult>(machine));
 
@@ -70,13 +68,14 @@ public sealed class ClusterRecovery : IDisposable
         var (persister, state) = stored;
         _recovered.Add(persister);
         await RequireOwnData(stored);
-        var members = await StoredMembers.ReadAsync(stored, machine.WhyUnreadable);
+        var members = await StoredMembers.ReadAsync(stored, command => ForeignCommand.WhyUnreadable(machine, command));
         var (_, last, old) = members;
         if (old.Members.Count == 0)
             throw NeverAMember(_self.Id);
         HighestId = Math.Max(HighestId, old.HighestId.Value);
-        Unreadable.AddRange(members.Unreadable);
-        await StoredState.ReplayAsync(stored, machine);
+        if (members.Unreadable.FirstOrDefault(entry => entry.Index.Value > AcceptRefusedThroughEntry) is { } refused)
+            throw ReplayCheck<TResult>.Refusal(refused.Index, refused.Problem, members.Unreadable[^1].Index);
+        await StoredState.ReplayAllAsync(stored, machine);
         await StoredState.ReplaceAsync(
             persister, new SnapshotId(last.Next, state.HardState.Term.Next),
             new Configuration([_self], old.HighestId, Founding), machine.Cut());

@@ -8,33 +8,20 @@ internal static class StoredState
 {
     /// <summary>
     /// Applies the snapshot and the whole log, because clients may have been told that any of the entries succeeded.
-    /// Commands that the state machine cannot read are left out.
+    /// Commands that the store cannot read are left out; <see cref="StoredMembers.Unreadable"/> lists them.
     /// </summary>
-    /// <exception cref="InvalidDataException">The machine checks only formats, so a newer build is needed.</exception>
-    public static Task ReplayAsync<TResult>(Recovered stored, IStateMachine<TResult> machine) =>
-        ReplayAsync(stored, new LoopMachine<TResult>(machine));
+    public static Task ReplayAsync<TResult>(Recovered stored, IStateMachine<TResult> store) =>
+        ReplayAsync(stored, new LoopMachine<TResult>(store), entry => IsReadableCommand(entry, store));
 
-    /// <inheritdoc cref="ReplayAsync{TResult}(Recovered, IStateMachine{TResult})"/>
-    public static async Task ReplayAsync<TResult>(Recovered stored, IReplicaMachine<TResult> machine)
+    /// <summary>Applies the snapshot and every command of the log.</summary>
+    public static Task ReplayAllAsync<TResult>(Recovered stored, IReplicaMachine<TResult> machine) =>
+        ReplayAsync(stored, machine, entry => entry.Kind == EntryKind.Command);
+
+    /// <summary>Applies the commands among some entries, except those that the store cannot read.</summary>
+    public static void Apply<TResult>(IEnumerable<LogEntry> entries, IStateMachine<TResult> store)
     {
-        var (persister, state) = stored;
-        await machine.ClearAsync();
-        if (state.Snapshot != SnapshotId.None)
-        {
-            var restore = new ReplicaRestore(machine.BeginRestore());
-            await persister.RestoreSnapshotAsync(state.Snapshot, restore);
-            await restore.Ended;
-        }
-
-        foreach (var entry in CommandsAmong(state.Entries.Where(entry => entry.Index > state.Snapshot.Index), machine))
-            await machine.ApplyAsync(entry);
-    }
-
-    /// <summary>Applies the commands among some entries, except those that the state machine cannot read.</summary>
-    public static void Apply<TResult>(IEnumerable<LogEntry> entries, IStateMachine<TResult> machine)
-    {
-        foreach (var entry in CommandsAmong(entries, new LoopMachine<TResult>(machine)))
-            machine.Apply(entry.Index, entry.Data);
+        foreach (var entry in entries.Where(entry => IsReadableCommand(entry, store)))
+            store.Apply(entry.Index, entry.Data);
     }
 
     /// <summary>
@@ -54,15 +41,22 @@ internal static class StoredState
         group.Append(new(2, StorageWriteKind.Reset) { Snapshot = snapshot });
     }
 
-    private static IEnumerable<LogEntry> CommandsAmong<TResult>(
-        IEnumerable<LogEntry> entries, IReplicaMachine<TResult> machine) =>
-        entries.Where(entry => entry.Kind == EntryKind.Command && IsReadable(entry, machine));
-
-    private static bool IsReadable<TResult>(LogEntry entry, IReplicaMachine<TResult> machine)
+    private static async Task ReplayAsync<TResult>(
+        Recovered stored, IReplicaMachine<TResult> machine, Func<LogEntry, bool> isWanted)
     {
-        var problem = machine.WhyUnreadable(entry.Data);
-        if (problem is not null && machine.ChecksOnlyFormat)
-            throw ReplayCheck<TResult>.Refusal(entry.Index, problem);
-        return problem is null;
+        var (persister, state) = stored;
+        await machine.ClearAsync();
+        if (state.Snapshot != SnapshotId.None)
+        {
+            var restore = new ReplicaRestore(machine.BeginRestore());
+            await persister.RestoreSnapshotAsync(state.Snapshot, restore);
+            await restore.Ended;
+        }
+
+        foreach (var entry in state.Entries.Where(entry => entry.Index > state.Snapshot.Index).Where(isWanted))
+            await machine.ApplyAsync(entry);
     }
+
+    private static bool IsReadableCommand<TResult>(LogEntry entry, IStateMachine<TResult> store) =>
+        entry.Kind == EntryKind.Command && store.WhyUnreadable(entry.Data) is null;
 }

@@ -55,11 +55,8 @@ internal interface IReplica : IDisposable
     /// <summary>Whether a change of the leader would cost a follower that restarts a large snapshot.</summary>
     bool KeepsEntriesForFollower { get; }
 
-    /// <summary>The faults that commands cause which this build cannot read.</summary>
-    IEnumerable<string> CommandFaults { get; }
-
-    /// <summary>Whether the state contains a command that a build has applied although it refused it.</summary>
-    bool IsSuspect { get; }
+    /// <inheritdoc cref="DroppedEntries.Fault"/>
+    string? CommandFault { get; }
 
     /// <inheritdoc cref="DroppedEntries.Warning"/>
     string? CommandWarning { get; }

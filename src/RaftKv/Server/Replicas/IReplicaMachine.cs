@@ -15,9 +15,6 @@ internal interface IReplicaMachine<TResult>
     /// <inheritdoc cref="IStateMachine{TResult}.StateHash"/>
     ulong StateHash { get; }
 
-    /// <inheritdoc cref="IStateMachine{TResult}.ChecksOnlyFormat"/>
-    bool ChecksOnlyFormat { get; }
-
     /// <inheritdoc cref="IStateMachine{TResult}.CanCutChanges"/>
     bool CanCutChanges { get; }
 

@@ -55,7 +55,7 @@ internal interface IReplicaOwner
     {
     }
 
-    /// <summary>Whether the state is suspect, so that only a lack of memory justifies a snapshot.</summary>
+    /// <summary>Whether the state may be wrong, so that only a lack of memory justifies a snapshot.</summary>
     bool KeepsLog => false;
 
     /// <summary>The last entry that no follower may get once a snapshot covers it; zero if there is none.</summary>

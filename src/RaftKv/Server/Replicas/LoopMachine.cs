@@ -11,8 +11,6 @@ internal sealed class LoopMachine<TResult>(IStateMachine<TResult> machine) : IRe
 
     public ulong StateHash => machine.StateHash;
 
-    public bool ChecksOnlyFormat => machine.ChecksOnlyFormat;
-
     public bool CanCutChanges => machine.CanCutChanges;
 
     public bool RunsOffLoop => false;

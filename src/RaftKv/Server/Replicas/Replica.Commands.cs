@@ -13,9 +13,7 @@ public sealed partial class Replica<TResult>
     /// <summary>Checks the stored commands of a user's state machine; <see langword="null"/> for a store.</summary>
     internal ReplayCheck<TResult>? Replay { get; }
 
-    IEnumerable<string> IReplica.CommandFaults => ((string?[])[Replay?.Fault, _dropped?.Fault]).OfType<string>();
-
-    bool IReplica.IsSuspect => Replay?.Fault is not null;
+    string? IReplica.CommandFault => _dropped?.Fault;
 
     string? IReplica.CommandWarning => _dropped?.Warning;
 
@@ -109,7 +107,7 @@ public sealed partial class Replica<TResult>
                 _dropped.Receive(from, report);
                 break;
             case SuspectSnapshot warning:
-                _suspectTransfers!.Receive(warning);
+                _dropped.Receive(warning);
                 break;
         }
     }
@@ -124,6 +122,8 @@ public sealed partial class Replica<TResult>
     /// <summary>An exception of a store's own check is a fault, and says nothing about the command.</summary>
     private string? WhyForeignUnreadable(ReadOnlyMemory<byte> command) =>
         _dropped is null ? _machine.WhyUnreadable(command) : ForeignCommand.WhyUnreadable(_machine, command);
+
+    private long AcceptedThrough => _dropped is null ? 0 : _options.AcceptRefusedThroughEntry;
 
     private bool AwaitsOwnElection => _raft is { Role: not Role.Leader, IsOnlyVoter: true, IsWithdrawn: false };
 
@@ -142,8 +142,8 @@ public sealed partial class Replica<TResult>
         {
             var isTooLong = entry.Data.Length > MaxCommandBytes;
             var problem = isTooLong ? $"has {entry.Data.Length} bytes; the limit is {MaxCommandBytes}"
-                : entry.Kind == EntryKind.Command ? WhyForeignUnreadable(entry.Data)
-                : null;
+                : entry.Kind != EntryKind.Command || entry.Index.Value <= AcceptedThrough ? null
+                : WhyForeignUnreadable(entry.Data);
             if (problem is null)
                 continue;
             Notices.Refused(message.From, $"entry {entry.Index}{(isTooLong ? "" : ":")} {problem}");

@@ -66,7 +66,6 @@ public sealed partial class Replica<TResult>
         SnapshotInstalled?.Invoke();
         _observer?.Restored(snapshot);
         Notices.SnapshotRestored(snapshot);
-        Replay?.Restored(snapshot);
         _pending.Skipped(snapshot.Index);
         Submissions.Restored(snapshot);
         _pendingReads.Applied(Applied);
@@ -118,7 +117,6 @@ public sealed partial class Replica<TResult>
                 _inbox.WakeAt(Math.Min(deadlineOfCore, Math.Min(_commitNotice.Deadline, Condition.Deadline)));
                 Spill.TurnEnded();
                 Notices.TurnEnded();
-                _suspectTransfers?.TurnEnded();
                 if (Assertions.AreOn)
                     CallerAssertions.Check(this, _pendingReads);
             }

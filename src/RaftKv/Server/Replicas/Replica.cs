@@ -57,7 +57,6 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly CommitStall _stall;
     private readonly CommandPlacer<TResult> _placer;
     private readonly DroppedEntries? _dropped;
-    private readonly SuspectTransfers? _suspectTransfers;
     private bool _stopped;
     private string? _fault;
 
@@ -80,8 +79,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (createOwner is null)
         {
             _dropped = new(this, _raft, peers, Notices, Now);
-            Replay = new(machine, _raft.LastIndex, persister.Suspicion, Notices);
-            _suspectTransfers = new(this, _raft, persister, peers, platform.Time);
+            Replay = new(machine, _raft, options.AcceptRefusedThroughEntry);
         }
 
         var space = new SnapshotSpace(this, persister, () => machine.StateBytes);
@@ -89,7 +87,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Pacing = new(this, _raft, options, space, () => Snapshots!.IsSaving);
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, Pacing, recovered.Snapshot);
         Backups = new(this, _raft, machine, persister, Snapshots, Notices, Now);
-        SnapshotTransfers = new(this, _raft, persister, options, space, _suspectTransfers);
+        SnapshotTransfers = new(this, _raft, persister, options, space, _dropped);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill, Storage);

@@ -70,6 +70,12 @@ public sealed record ReplicaOptions
         init => _maxLogBytes = value;
     }
 
+    /// <summary>
+    /// Up to this entry, the replica stores and applies commands although its state machine's <c>WhyUnreadable</c>
+    /// refuses them. That is right only if a limit has become stricter. By default, it stops before such a command.
+    /// </summary>
+    public long AcceptRefusedThroughEntry { get; init; }
+
     internal bool HasMaxLogBytes => _maxLogBytes is not null;
 
     /// <summary>The log's place in the budget of its process. Only the options of a running replica have one.</summary>
@@ -93,6 +99,9 @@ public sealed record ReplicaOptions
             throw new ArgumentException("SnapshotEveryEntries and SnapshotEveryBytes must be positive.");
         if (SnapshotLogPercent < 0)
             throw new ArgumentException($"SnapshotLogPercent ({SnapshotLogPercent}) must not be negative.");
+        if (AcceptRefusedThroughEntry < 0)
+            throw new ArgumentException(
+                $"AcceptRefusedThroughEntry ({AcceptRefusedThroughEntry}) must not be negative.");
         if (MaxLogBytes <= 0)
             throw new ArgumentException($"MaxLogBytes ({MaxLogBytes}) must be positive.");
         if (TrailingEntries < 0 || TrailingBytes < 0)

@@ -19,8 +19,6 @@ internal static class ReplicaStart
         {
             if (options.RequireOwnData is { } requireOwnData)
                 await requireOwnData(recovered);
-            if (persister.Suspicion.Entry == LogIndex.Zero)
-                await persister.Suspicion.DeleteAsync();
             await machine.ClearAsync();
             if (state.Snapshot != SnapshotId.None)
             {

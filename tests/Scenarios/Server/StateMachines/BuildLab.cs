@@ -10,7 +10,7 @@ namespace RaftKv.Scenarios.Server.StateMachines;
 /// <summary>Nodes on the loop of a test, each with its own build of a <see cref="GatedText"/>.</summary>
 internal sealed class BuildLab(Rig rig, int count = 3)
 {
-    public const int EntriesPerSnapshot = 20;
+    private const int EntriesPerSnapshot = 20;
 
     public static readonly TimeSpan Long = TimeSpan.FromSeconds(5);
 
@@ -59,8 +59,23 @@ internal sealed class BuildLab(Rig rig, int count = 3)
             FirstStart = id > count ? FirstStart.Joins : FirstStart.Founds(new Configuration(founders)),
         };
         machine ??= new GatedText();
-        var replica = await node.StartGroupAsync(GroupId.First, Configure(options), machine);
-        return _running[id] = new Running(node, replica, machine);
+        try
+        {
+            var replica = await node.StartGroupAsync(GroupId.First, Configure(options), machine);
+            return _running[id] = new Running(node, replica, machine);
+        }
+        catch
+        {
+            node.Dispose();
+            throw;
+        }
+    }
+
+    public async Task WritePastSnapshotAsync(int id)
+    {
+        for (var written = 0; written < 2 * EntriesPerSnapshot; written++)
+            await this[id].SubmitAsync("x");
+        await rig.SleepAsync(Long);
     }
 
     public async Task StopAsync(int id)

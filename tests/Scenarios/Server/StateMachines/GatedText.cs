@@ -21,8 +21,6 @@ internal sealed class GatedText : IAsyncStateMachine<string>
     /// <summary>Whether <see cref="WhyUnreadable"/> throws its reason, as a parser does.</summary>
     public bool CheckThrows { get; init; }
 
-    public bool ChecksOnlyFormat { get; init; }
-
     /// <summary>Whether this build refuses a snapshot that contains <see cref="Unreadable"/>.</summary>
     public bool ChecksSnapshots { get; init; }
 

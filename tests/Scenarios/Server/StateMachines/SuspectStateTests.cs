@@ -1,209 +1,61 @@
-using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Maintenance;
 using RaftKv.Rigs;
 using RaftKv.Server;
-using RaftKv.Sim.Cluster;
+using RaftKv.Storage;
+using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server.StateMachines;
 
-/// <summary>A build without <c>ChecksOnlyFormat</c> has applied the stored command "new", which it refuses.</summary>
+/// <summary>Release 0.12.0 applies a command that its build refuses, and marks its snapshots as suspect.</summary>
 public sealed class SuspectStateTests
 {
     private const string Mark = "suspect-0";
-    private const int EntriesPerSnapshot = 20;
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void The_fault_outlasts_a_snapshot_and_a_start_of_any_build(bool isNewBuild) => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, 3);
-        await WritePastSnapshotAsync(rig, lab[3]);
-
-        await RestartAsync(rig, lab, 3, isNewBuild ? new GatedText() : OldBuild());
-
-        Assert.Contains(Mark, Assert.Single(lab[3].Status.Faults), StringComparison.Ordinal);
-    });
-
-    [Fact]
-    public void The_new_build_ends_the_fault_while_the_command_is_still_in_the_log() => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, 3);
-
-        await RestartAsync(rig, lab, 3, new GatedText());
-
-        Assert.Empty(lab[3].Status.Faults);
-    });
-
-    [Fact]
-    public void The_snapshot_of_a_sound_leader_ends_the_fault_for_good() => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, 3);
-        await WritePastSnapshotAsync(rig, lab[3]);
-        await lab.StopAsync(3);
-        await WritePastSnapshotAsync(rig, lab[1]);
-
-        await lab.StartAsync(3);
-        await rig.SleepAsync(BuildLab.Long);
-        Assert.Empty(lab[3].Status.Faults);
-        await RestartAsync(rig, lab, 3, new GatedText());
-
-        Assert.Empty(lab[3].Status.Faults);
-        Assert.DoesNotContain(Mark, await lab.DiskOf(3).ListAsync());
-    });
-
-    [Fact]
-    public void A_suspect_leader_hands_over_before_it_sends_a_snapshot() => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, 3);
-        await lab.StopAsync(2);
-        await WritePastSnapshotAsync(rig, lab[3]);
-
-        // The first hand-over makes the next one wait, unless a snapshot is needed.
-        await lab[1].Replica.TransferAsync(new NodeId(3));
-        await rig.SleepAsync(BuildLab.Long);
-        Assert.Same(lab[1], lab.Leader);
-        for (var round = 0; round < 5; round++)
-        {
-            await lab[1].Replica.TransferAsync(new NodeId(3));
-            await rig.SleepAsync(Rig.Ms(500));
-        }
-
-        await lab.StartAsync(2);
-        await rig.SleepAsync(BuildLab.Long);
-
-        Assert.Same(lab[1], lab.Leader);
-        Assert.Contains("restore", lab[2].Machine.Calls);
-        Assert.Empty(lab[2].Status.Faults);
-    });
-
-    [Fact]
-    public void A_server_that_needs_the_snapshot_of_a_suspect_leader_gets_the_fault_with_it() => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, 3);
-        await lab.StopAsync(2);
-        await WritePastSnapshotAsync(rig, lab[3]);
-        await lab.StopAsync(1);
-
-        await lab.StartAsync(2);
-        await rig.SleepAsync(2 * BuildLab.Long);
-
-        Assert.Equal(ProposalStatus.Applied, (await lab[2].SubmitAsync("a")).Status);
-        Assert.Single(lab[2].Status.Faults);
-        await RestartAsync(rig, lab, 2, new GatedText());
-        Assert.Contains(Mark, Assert.Single(lab[2].Status.Faults), StringComparison.Ordinal);
-    });
-
-    [Theory]
-    [InlineData(1, 2)]
-    [InlineData(1, 3)]
-    public void A_backup_comes_from_the_only_sound_server(params int[] suspects) => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, suspects);
-        await using var clerk = new Clerk(
-            rig.Platform, new() { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1"] });
-
-        var saved = await StoreBackup.SaveAsync(clerk, lab.DiskOf(9), "backup");
-
-        Assert.False(lab.Leader.Status.IsSuspect);
-        Assert.Equal(lab.Leader.Node.Options.Address, Assert.Single(saved).Server);
-    });
-
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void Each_server_gives_a_backup_if_all_are_suspect(bool oneIsDown) => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, 1, 2, 3);
-        if (oneIsDown)
-            await lab.StopAsync(lab.All.First(server => server != lab.Leader).Node.Options.Id.Value);
-        await using var clerk = new Clerk(
-            rig.Platform, new() { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1", "host:2", "host:3"] });
-
-        foreach (var server in lab.All)
-        {
-            var pieces = await clerk.ReadSnapshotAsync(server.Node.Options.Address).ToListAsync();
-            Assert.Equal(pieces[0].TotalBytes, pieces.Sum(piece => piece.Data.Length));
-        }
-    });
-
-    [Fact]
-    public void A_backup_comes_from_a_sound_learner_if_all_voters_are_suspect() => Rig.Run(async rig =>
-    {
-        var lab = await RollBackAsync(rig, 1, 2, 3);
-        await lab.StartAsync(4);
-        await lab.Leader.Replica.ChangeMembershipAsync([new(MemberChangeKind.AddLearner, new NodeId(4), "host:4")]);
-        await rig.SleepAsync(BuildLab.Long);
-        await using var clerk = new Clerk(
-            rig.Platform, new() { ClusterId = SimCluster.ClusterId, Endpoints = ["host:1"] });
-
-        var saved = await StoreBackup.SaveAsync(clerk, lab.DiskOf(9), "backup");
-
-        Assert.Equal("host:4", Assert.Single(saved).Server);
-    });
-
-    [Fact]
-    public void A_cluster_with_a_stricter_limit_keeps_its_leader_replaces_a_member_and_gets_healthy() =>
+    [InlineData(1_000, true)]
+    [InlineData(5, false)]
+    public void A_marked_directory_opens_whole_after_the_step_that_its_server_names(long last, bool isMarked) =>
         Rig.Run(async rig =>
         {
-            var lab = await RollBackAsync(rig, 1, 2, 3);
-            var term = lab.Leader.Replica.Raft.Term;
-            await WritePastSnapshotAsync(rig, lab[1]);
-            Assert.Equal(term, lab.Leader.Replica.Raft.Term);
-            Assert.All(lab.All, server => Assert.Single(server.Status.Faults));
+            var lab = new BuildLab(rig, count: 1) { Configure = BuildLab.WithFrequentSnapshots };
+            var server = await lab.StartAsync(1);
+            await lab.WritePastSnapshotAsync(1);
+            await lab.StopAsync(1);
+            long[] fields = [3, 4, last];
+            await new SmallFile(Mark, [.. "RKVSUSP1"u8], new FormatVersions(1, 1), contentBytes: 24)
+                .WriteAsync(lab.DiskOf(1), [.. fields.SelectMany(BitConverter.GetBytes)]);
 
-            await lab.StopAsync(3);
-            await lab.StartAsync(4, OldBuild());
-            await ChangeAsync(new(MemberChangeKind.Remove, new NodeId(3)));
-            await ChangeAsync(new(MemberChangeKind.AddLearner, new NodeId(4), "host:4"));
-            await ChangeAsync(new(MemberChangeKind.Promote, new NodeId(4)));
-            foreach (var id in (int[])[1, 2, 4])
+            if (isMarked)
             {
-                await lab.StopAsync(id);
-                await lab.DiskOf(id).DeleteAsync(Mark);
-                await lab.StartAsync(id, OldBuild());
-                await rig.SleepAsync(BuildLab.Long);
+                var refusal = await Assert.ThrowsAsync<IOException>(() => lab.StartAsync(1));
+                Assert.Contains($"delete the file {Mark}", refusal.Message, StringComparison.Ordinal);
+                await lab.DiskOf(1).DeleteAsync(Mark);
             }
 
-            Assert.All(lab.All, server => Assert.Empty(server.Status.Faults));
-            Assert.Equal(lab[1].Machine.Text + "a", (await lab[4].SubmitAsync("a")).Result);
-
-            async Task ChangeAsync(MemberChange change)
-            {
-                await rig.SleepAsync(BuildLab.Long);
-                Assert.Equal(ProposalStatus.Applied, (await lab.Leader.Replica.ChangeMembershipAsync([change])).Status);
-            }
+            Assert.Equal(server.Machine.Text + "a", (await (await lab.StartAsync(1)).SubmitAsync("a")).Result);
+            Assert.DoesNotContain(Mark, await lab.DiskOf(1).ListAsync());
         });
 
-    internal static ReplicaOptions WithFrequentSnapshots(ReplicaOptions options) =>
-        options with { SnapshotEveryEntries = EntriesPerSnapshot, SnapshotLogPercent = 0, TrailingEntries = 0 };
-
-    internal static async Task WritePastSnapshotAsync(Rig rig, BuildLab.Running server)
+    [Fact]
+    public void A_follower_waits_for_the_snapshot_of_another_leader() => Rig.Run(async rig =>
     {
-        for (var written = 0; written < 2 * EntriesPerSnapshot; written++)
-            await server.SubmitAsync("x");
-        await rig.SleepAsync(BuildLab.Long);
-    }
-
-    private static GatedText OldBuild() => new() { Unreadable = "new" };
-
-    private static async Task<BuildLab> RollBackAsync(Rig rig, params int[] servers)
-    {
-        var lab = new BuildLab(rig) { Configure = WithFrequentSnapshots };
+        var lab = new BuildLab(rig) { Configure = BuildLab.WithFrequentSnapshots };
         await lab.FoundAsync();
-        await lab[1].SubmitAsync("new");
-        await rig.SleepAsync(BuildLab.Long);
-        foreach (var id in servers)
-            await RestartAsync(rig, lab, id, OldBuild());
-        return lab;
-    }
+        await lab.StopAsync(3);
+        await lab.WritePastSnapshotAsync(1);
+        var leader = lab[1].Replica.Raft;
 
-    private static async Task RestartAsync(Rig rig, BuildLab lab, int id, GatedText build)
-    {
-        await lab.StopAsync(id);
-        await lab.StartAsync(id, build);
+        var follower = await lab.StartAsync(3);
+        var warning = new SuspectSnapshot(leader.Term, leader.Snapshot.Index, Entry: new(3));
+        ((IReplica)follower.Replica).Receive(leader.Id, warning);
         await rig.SleepAsync(BuildLab.Long);
-    }
+
+        Assert.DoesNotContain("restore", follower.Machine.Calls);
+        Assert.Contains(follower.Status.Faults, fault => fault.Contains("no snapshot", StringComparison.Ordinal));
+        await lab[1].Replica.TransferAsync(new NodeId(2));
+        await rig.SleepAsync(BuildLab.Long);
+        Assert.Equal(lab[1].Machine.Text, follower.Machine.Text);
+        Assert.Empty(follower.Status.Faults);
+    });
 }

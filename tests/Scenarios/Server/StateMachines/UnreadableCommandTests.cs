@@ -130,12 +130,12 @@ public sealed class UnreadableCommandTests
     public void A_snapshot_takes_an_old_build_past_the_command_unless_its_restore_refuses(bool refuses) =>
         Rig.Run(async rig =>
         {
-            var lab = new BuildLab(rig) { Configure = SuspectStateTests.WithFrequentSnapshots };
+            var lab = new BuildLab(rig) { Configure = BuildLab.WithFrequentSnapshots };
             var old = new GatedText { Unreadable = "new", ChecksSnapshots = refuses };
             await lab.FoundAsync(id => id < 3 ? new GatedText() : old);
             await lab[1].SubmitAsync("new");
 
-            await SuspectStateTests.WritePastSnapshotAsync(rig, lab[1]);
+            await lab.WritePastSnapshotAsync(1);
 
             Assert.Equal(refuses, lab[3].Replica.IsStopped);
             Assert.Equal(refuses, lab[3].Status.Faults.Any(NamesReason));
@@ -150,7 +150,7 @@ public sealed class UnreadableCommandTests
         });
 
     [Fact]
-    public void A_recovery_by_a_build_that_checks_only_formats_is_refused_and_loses_nothing() => Rig.Run(async rig =>
+    public void A_recovery_by_an_old_build_is_refused_and_loses_nothing() => Rig.Run(async rig =>
     {
         var lab = new BuildLab(rig, count: 1);
         await (await lab.StartAsync(1)).SubmitAsync("new");
@@ -161,32 +161,53 @@ public sealed class UnreadableCommandTests
             SimCluster.ClusterId, self, new(), lab.DiskOf(1), rig.Platform.Entropy))
         {
             var refusal = await Assert.ThrowsAsync<InvalidDataException>(
-                () => recovery.AddAsync(GroupId.First, new FormatOnly()));
-            Assert.Contains("Start that build again", refusal.Message, StringComparison.Ordinal);
+                () => recovery.AddAsync(GroupId.First, new RefusingAll()));
+            Assert.Contains("start that build again", refusal.Message, StringComparison.Ordinal);
         }
 
         Assert.Equal("newa", (await (await lab.StartAsync(1)).SubmitAsync("a")).Result);
     });
 
     [Fact]
-    public void A_build_that_checks_only_formats_stops_before_it_and_loses_nothing() => Rig.Run(async rig =>
+    public void A_build_that_is_rolled_back_stops_before_it_and_loses_nothing() => Rig.Run(async rig =>
     {
-        var (lab, old) = await RollBackAsync(rig, checksOnlyFormat: true);
+        var (lab, old) = await RollBackAsync(rig);
 
         Assert.True(old.Replica.IsStopped);
         Assert.Equal("a", old.Machine.Text);
-        Assert.Contains("Start that build again", Assert.Single(old.Status.Faults), StringComparison.Ordinal);
+        Assert.Contains("start that build again", Assert.Single(old.Status.Faults), StringComparison.Ordinal);
         await lab.StopAsync(3);
-        Assert.Equal("anewbc", (await (await lab.StartAsync(3)).SubmitAsync("c")).Result);
+        Assert.Equal("anewbnewc", (await (await lab.StartAsync(3)).SubmitAsync("c")).Result);
     });
 
     [Fact]
-    public void Any_other_build_applies_it_and_has_a_fault() => Rig.Run(async rig =>
-    {
-        var (_, old) = await RollBackAsync(rig, checksOnlyFormat: false);
+    public void The_setting_that_the_refusal_names_accepts_the_stored_commands_and_no_later_one() =>
+        Rig.Run(async rig =>
+        {
+            var (lab, old) = await RollBackAsync(rig);
+            var last = long.Parse(Assert.Single(old.Status.Faults).TrimEnd('.').Split(' ')[^1], provider: null);
+            await lab.StopAsync(3);
+            lab.Configure = options => options with { AcceptRefusedThroughEntry = last };
 
-        Assert.Equal("anewbc", (await old.SubmitAsync("c")).Result);
-        Assert.True(NamesReason(Assert.Single(old.Status.Faults)));
+            var stricter = await lab.StartAsync(3, OldBuild());
+
+            Assert.Equal("anewbnewc", (await stricter.SubmitAsync("c")).Result);
+            Assert.Empty(stricter.Status.Faults);
+            await lab[1].SubmitAsync("new");
+            await rig.SleepAsync(BuildLab.Long);
+            Assert.Contains(stricter.Status.Faults, NamesReason);
+        });
+
+    [Fact]
+    public void The_setting_also_accepts_a_command_that_the_server_has_missed() => Rig.Run(async rig =>
+    {
+        var lab = new BuildLab(rig);
+        await lab.FoundAsync();
+        await lab.StopAsync(3);
+        await lab[1].SubmitAsync("new");
+        lab.Configure = options => options with { AcceptRefusedThroughEntry = lab[1].Replica.Applied.Value };
+
+        Assert.Equal("newa", (await (await lab.StartAsync(3, OldBuild())).SubmitAsync("a")).Result);
     });
 
     [Theory]
@@ -203,7 +224,7 @@ public sealed class UnreadableCommandTests
         });
 
     [Fact]
-    public void A_check_that_throws_on_a_stored_command_is_a_fault_and_keeps_no_server_down() => Rig.Run(async rig =>
+    public void A_check_that_throws_on_a_stored_command_has_refused_it() => Rig.Run(async rig =>
     {
         var lab = new BuildLab(rig, count: 1);
         await (await lab.StartAsync(1)).SubmitAsync("new");
@@ -211,7 +232,7 @@ public sealed class UnreadableCommandTests
 
         var stricter = await lab.StartAsync(1, ThrowingBuild());
 
-        Assert.Equal("newa", (await stricter.SubmitAsync("a")).Result);
+        Assert.NotEqual(ProposalStatus.Applied, (await stricter.SubmitAsync("a")).Status);
         Assert.True(NamesReason(Assert.Single(stricter.Status.Faults)));
     });
 
@@ -237,28 +258,25 @@ public sealed class UnreadableCommandTests
 
     private static GatedText ThrowingBuild() => new() { Unreadable = "new", CheckThrows = true };
 
-    private static GatedText OldBuild(bool checksOnlyFormat = false) =>
-        new() { Unreadable = "new", ChecksOnlyFormat = checksOnlyFormat };
+    private static GatedText OldBuild() => new() { Unreadable = "new" };
 
     private static bool NamesReason(string remark) => remark.Contains(GatedText.Reason, StringComparison.Ordinal);
 
-    private static async Task<(BuildLab, BuildLab.Running)> RollBackAsync(Rig rig, bool checksOnlyFormat)
+    private static async Task<(BuildLab, BuildLab.Running)> RollBackAsync(Rig rig)
     {
         var lab = new BuildLab(rig);
         await lab.FoundAsync();
-        foreach (var command in (string[])["a", "new", "b"])
+        foreach (var command in (string[])["a", "new", "b", "new"])
             await lab[3].SubmitAsync(command);
         await rig.SleepAsync(BuildLab.Long);
         await lab.StopAsync(3);
-        var old = await lab.StartAsync(3, OldBuild(checksOnlyFormat));
+        var old = await lab.StartAsync(3, OldBuild());
         await rig.SleepAsync(BuildLab.Long);
         return (lab, old);
     }
 
-    private sealed class FormatOnly : IStateMachine<string>
+    private sealed class RefusingAll : IStateMachine<string>
     {
-        public bool ChecksOnlyFormat => true;
-
         public string? WhyUnreadable(ReadOnlyMemory<byte> command) => GatedText.Reason;
 
         public string Apply(LogIndex index, ReadOnlyMemory<byte> command) => "";

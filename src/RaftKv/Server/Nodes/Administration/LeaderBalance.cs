@@ -5,7 +5,7 @@ namespace RaftKv.Server;
 /// <summary>
 /// Spreads the leaders of many groups over their nodes. While this node leads at least two groups more than another
 /// node, it hands them over, one at a time. It looks again after ten election timeouts. No group goes to a replica
-/// with a lower election priority, or from a sound replica to a suspect one.
+/// with a lower election priority.
 /// </summary>
 /// <remarks>
 /// A successor may reach the leader but no majority. Then each hand-over costs the group an election, and the
@@ -96,8 +96,7 @@ internal sealed class LeaderBalance : IDisposable
 
     private bool HasPriority(HandOver candidate, ServerStatus successor)
     {
-        var hasPriority = successor.ElectionPriority >= candidate.Replica.Raft.Options.ElectionPriority
-            && (!successor.IsSuspect || candidate.Replica.IsSuspect);
+        var hasPriority = successor.ElectionPriority >= candidate.Replica.Raft.Options.ElectionPriority;
         if (hasPriority)
             _unwanted.Remove((candidate.Group, candidate.Successor));
         else

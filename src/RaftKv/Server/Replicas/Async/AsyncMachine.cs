@@ -58,8 +58,6 @@ internal sealed class AsyncMachine<TResult> : IReplicaMachine<TResult>, IReplica
     {
     }
 
-    public bool ChecksOnlyFormat => _machine.ChecksOnlyFormat;
-
     public string? WhyUnreadable(ReadOnlyMemory<byte> command) => _machine.WhyUnreadable(command);
 
     public Task ClearAsync() => ChangeAsync(async () =>

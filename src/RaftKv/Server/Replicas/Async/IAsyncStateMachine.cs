@@ -73,13 +73,7 @@ public interface IAsyncStateMachine<TResult>
     /// <summary>
     /// Why this program cannot apply a command; <see langword="null"/> if it can. A server asks before it stores a
     /// command, on its loop and also during another call. So the answer must be quick, and depend on the command only.
+    /// A server stops before a committed command that it refuses, so check only the format here, and no limits.
     /// </summary>
     string? WhyUnreadable(ReadOnlyMemory<byte> command) => null;
-
-    /// <summary>
-    /// Declares that <see cref="WhyUnreadable"/> refuses only formats that this build does not know, and has no limits
-    /// that a later build may tighten. Then a server stops before a committed command that it refuses, as after a
-    /// rollback. By default, it applies that command, and reports a fault.
-    /// </summary>
-    bool ChecksOnlyFormat => false;
 }

@@ -133,12 +133,6 @@ internal sealed class ReplicaNotices(
     public void CannotRead(NodeId follower, LogIndex entry, string reason) => ReplicaLog.Noticed(
         logger, LogLevel.Warning, name, $"has an entry that {follower} cannot read: entry {entry}: {reason}");
 
-    public void AppliedUnreadable(string fault) =>
-        ReplicaLog.Noticed(logger, LogLevel.Error, name, $"is suspect: {fault}");
-
-    public void LeavesAsSuspect(NodeId successor) => ReplicaLog.Noticed(
-        logger, LogLevel.Warning, name, $"hands the leadership to {successor}: its own state is suspect");
-
     public void SnapshotIsEmpty(SnapshotId snapshot, bool keepsLog) => ReplicaLog.Noticed(
         logger, LogLevel.Warning, name,
         $"has got an empty snapshot from its state machine after entry {snapshot.Index}, "
