@@ -38,7 +38,7 @@ public sealed class ReplicatedClient<T>
         _calls = new CallSender(_class, clerk.ExecuteAsync);
     }
 
-    /// <summary>The address of the server in this program; <see langword="null"/> if it has none.</summary>
+    /// <summary>The server in this program, and then the others; <see langword="null"/> if it has none.</summary>
     internal IReadOnlyList<string>? LocalServer { get; init; }
 
     /// <summary>Ends the open waits when the program begins to stop. Its web server would wait for them.</summary>

@@ -54,11 +54,15 @@ public static class ReplicatedServices
         services.AddKeyedSingleton(typeof(T), (provider, _) => RaftKvServices.ForContainer(ClerkOf(provider)));
         services.AddSingleton(provider => new ReplicatedClient<T>(ClerkOf(provider))
         {
-            LocalServer = [hostOf(provider).Role.Server.Address],
+            LocalServer = ServersOf(hostOf(provider).Role),
             Stopping = provider.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping,
         });
         return services;
 
         Clerk ClerkOf(IServiceProvider provider) => ((ClassRole)hostOf(provider).Role).Clerk;
     }
+
+    /// <summary>The others answer for this program's server while that differs.</summary>
+    private static string[] ServersOf(ServerRole role) =>
+        [.. role.Options.Members.Values.Prepend(role.Server.Address).Distinct()];
 }

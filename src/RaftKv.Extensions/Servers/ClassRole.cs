@@ -49,8 +49,8 @@ internal sealed partial class ClassRole(ServerSetup setup, IServiceProvider serv
 
     [LoggerMessage(
         9, LogLevel.Warning,
-        "{Class} declares no version, so an exception in a command stops every server, and nobody notices if the "
-        + "servers differ. Give it [ClassVersion(1)]")]
+        "{Class} declares no version, so an exception in a command stops every server, and the servers compare only "
+        + "their results. Give it [ClassVersion(1)]")]
     private static partial void LogUnversioned(ILogger logger, string @class);
 
     [LoggerMessage(

@@ -31,6 +31,7 @@ internal static class ClientCommand
         MemberCommand.CreateList(options),
         MemberCommand.Create(options),
         TransferCommand.Create(options),
+        TrustCommand.Create(options),
         UserCommand.Create(new AuthCalls(options)),
         RoleCommand.Create(new AuthCalls(options)),
         AuthCommand.Create(new AuthCalls(options)),

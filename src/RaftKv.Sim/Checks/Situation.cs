@@ -229,6 +229,12 @@ internal enum Situation
 
     /// <summary>An asynchronous state machine applies several commands in one batch.</summary>
     CommandsBatched,
+
+    /// <summary>A server of a class learns that it differs.</summary>
+    ClassDiffers,
+
+    /// <summary>The operator makes one server's state the truth for all.</summary>
+    ClassTrusted,
 }
 
 /// <summary>The situations that one run has reached.</summary>

@@ -42,6 +42,9 @@ internal sealed record ClassSettings
     /// <summary>Whether the servers have permissions; see <see cref="Clients.ClassDashboard"/>.</summary>
     public bool HasDashboard { get; init; }
 
+    /// <summary>Whether servers may differ; see <see cref="Clients.ClassDrift"/>.</summary>
+    public bool Drifts { get; init; }
+
     /// <summary>Whether one more version is deployed after the faults, which let few versions begin.</summary>
     public bool DeploysAtEnd { get; init; }
 
@@ -69,6 +72,7 @@ internal sealed record ClassSettings
             VersionWork = upgrades ? electionTimeout * Pick(choose, "work for a version", 0, 3, 3, 5) : default,
             DeploysAtEnd = deploys,
             HasDashboard = (upgrades || kind == SeedKind.Availability) && choose.Choose("dashboard", 4) > 0,
+            Drifts = deploys && choose.Choose("drifts", 2) == 1,
         };
     }
 }

@@ -76,6 +76,14 @@ public sealed class ClassPermissionTests
         }
     });
 
+    [Fact]
+    public void Only_an_administrator_may_trust_a_server() => Run("shop", async (_, cluster) =>
+    {
+        var refusal = await Assert.ThrowsAsync<KvRejectedException>(
+            async () => await cluster.NewClerk().ExecuteAsync(TrustRequest.For(new NodeId(1))));
+        Assert.StartsWith(ClassPermissions.Denied, refusal.Message, StringComparison.Ordinal);
+    });
+
     [Theory]
     [InlineData("board", "'board' may only run queries", "Call 'Add'")]
     [InlineData("stranger", "'stranger' is not in this server's Permissions", "OpenSession")]

@@ -22,18 +22,18 @@ public sealed class ClassReadinessTests
     });
 
     [Fact]
-    public void A_follower_that_differs_is_not_ready_but_its_leader_is() => ClassLab.Run<Calendar>(async lab =>
+    public void A_server_that_differs_is_ready_only_if_all_do() => ClassLab.Run<Calendar>(async lab =>
     {
-        await lab.LeadAsync(1);
-        await lab.DeployAsync<Changed>(2, 3);
         await lab.Client<Calendar>().CallAsync(c => c.Add(DateTimeKind.Utc));
         await lab.RestAsync();
 
-        Assert.Empty(await PassingAsync(lab, HealthQuery));
+        await lab.DeployAsync<Changed>(2, 3);
+        Assert.Equal([1], await PassingAsync(lab, HealthQuery));
         Assert.Equal([1], await PassingAsync(lab, ServerReadiness.Query));
 
-        await lab.LeadAsync(2);
-        Assert.Contains(2, await PassingAsync(lab, ServerReadiness.Query));
+        await lab.DeployAsync<Changed>(1);
+        Assert.Empty(await PassingAsync(lab, HealthQuery));
+        Assert.Equal([1, 2, 3], await PassingAsync(lab, ServerReadiness.Query));
     });
 
     [Fact]

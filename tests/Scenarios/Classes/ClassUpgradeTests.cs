@@ -174,13 +174,8 @@ public sealed class ClassUpgradeTests
     {
         await lab.Client<First>().CallAsync(c => c.Add(new First.Job(5)));
         await lab.RestAsync();
-        await lab.DeployAsync<OtherResult>(1, 2, 3);
+        await lab.DeployAsync<OtherResult>(1);
         var disk = lab.Rig.Platform.Disk;
-        var failure = await Assert.ThrowsAsync<ClerkRefusedException>(
-            () => StoreBackup.SaveAsync(lab.Clerk, disk, "backup"));
-        Assert.Contains("differs from", failure.Message, StringComparison.Ordinal);
-
-        await lab.DeployAsync<First>(2, 3);
         await lab.LeadAsync(3);
         List<string> refusals = [];
         var saved = await StoreBackup.SaveAsync(lab.Clerk, disk, "backup", (_, why) => refusals.Add(why.Message));
@@ -197,12 +192,17 @@ public sealed class ClassUpgradeTests
     });
 
     [Fact]
-    public void No_version_begins_while_servers_differ() => ClassLab.Run<First>(async lab =>
+    public void A_version_begins_if_all_servers_differ_but_not_if_only_some_do() => ClassLab.Run<First>(async lab =>
     {
         await lab.Client<First>().CallAsync(c => c.Add(new First.Job(5)));
         await lab.RestAsync();
-        await lab.DeployAsync<Ungated>(1, 2, 3);
+        await lab.DeployAsync<Ungated>(1, 2);
+        await lab.DeployAsync<Next>(3);
         Assert.Equal([1, 1, 1], lab.Versions);
+        await lab.DeployAsync<Ungated>(3);
+        Assert.Equal([2, 2, 2], lab.Versions);
+        await lab.DeployAsync<Next>(1, 2, 3);
+        Assert.Empty(lab.Faults);
     });
 
     [Fact]

@@ -8,8 +8,10 @@ namespace RaftKv.Sim.Checks;
 /// <param name="checks">The checks, which all servers share.</param>
 /// <param name="heaps">The memory of the servers.</param>
 /// <param name="pauses">Learns of the work for versions.</param>
+/// <param name="drift">Lets servers differ; <see langword="null"/>: none does.</param>
 internal sealed class CheckedClass(
-    ReplicatedClass release, CallChecks checks, ClassHeaps heaps, VersionPauses pauses) : IHostedClass
+    ReplicatedClass release, CallChecks checks, ClassHeaps heaps, VersionPauses pauses, IClassDrift? drift = null)
+    : IHostedClass
 {
     public ReplicatedClass Release => release;
 
@@ -30,18 +32,19 @@ internal sealed class CheckedClass(
 
     public IHostedInstance Create(HostedVersion version)
     {
-        var created = new CheckedInstance(release.Create(version), checks, heaps, pauses);
+        var created = new CheckedInstance(release.Create(version), checks, heaps, pauses, drift);
         checks.Created(created.State);
         return created;
     }
 
     public IHostedInstance Load(ReadOnlyMemory<byte> state, HostedVersion version) =>
-        new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heaps, pauses);
+        new CheckedInstance(release.Load(state, version).RequireReadableTimers(), checks, heaps, pauses, drift);
 
     public void Check(StateSnapshot snapshot, HostedVersion version) => release.Check(snapshot, version);
 
     private sealed class CheckedInstance(
-        ClassInstance instance, CallChecks checks, ClassHeaps heaps, VersionPauses pauses) : IHostedInstance
+        ClassInstance instance, CallChecks checks, ClassHeaps heaps, VersionPauses pauses, IClassDrift? drift)
+        : IHostedInstance
     {
         // The time of the last command.
         private long _timeMs;
@@ -68,14 +71,19 @@ internal sealed class CheckedClass(
                 _timeMs = input.TimeMs;
             }
 
+            if (request.IsReadOnly)
+                outcome = drift?.Disturb(outcome) ?? outcome;
             var growthBytes = request.IsReadOnly ? 0 : heaps.Allocate(before, State, input.IsReplay);
             return outcome with { GrowthBytes = growthBytes };
         }
 
         public byte[] Save() => State.Snapshot;
 
-        public StateSurvey Survey(HostedVersion? blocked) =>
-            instance.Survey(blocked) with { HeapBytes = heaps.BytesOf(State) };
+        public StateSurvey Survey(HostedVersion? blocked)
+        {
+            var survey = instance.Survey(blocked) with { HeapBytes = heaps.BytesOf(State) };
+            return drift?.Disturb(survey) ?? survey;
+        }
 
         public bool ReloadsFor(HostedVersion version) => instance.ReloadsFor(version);
 
@@ -86,7 +94,7 @@ internal sealed class CheckedClass(
                 pauses.Note(new VersionWork(version, IsCheck: false));
             var upgraded = instance.Upgrade(version, convertsTimers, reloaded);
             checks.ReportTimers(TimerCheck.ProblemOfUpgrade(timers, upgraded));
-            return new CheckedInstance(upgraded, checks, heaps, pauses) { _timeMs = _timeMs };
+            return new CheckedInstance(upgraded, checks, heaps, pauses, drift) { _timeMs = _timeMs };
         }
 
         public string? FindObstacle(HostedVersion version)

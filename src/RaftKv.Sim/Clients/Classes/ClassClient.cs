@@ -220,6 +220,7 @@ internal sealed class ClassClient : RepeatingFaults
         try
         {
             var result = await (request.IsReadOnly ? _clerk!.ReadAsync(request, reads) : _clerk!.ExecuteAsync(request));
+            ClassDrift.RequireSound(World, result);
             _history.Return(call, result);
             Record(1, $"done  {call} = {_tested.Describe(request, result)}");
         }

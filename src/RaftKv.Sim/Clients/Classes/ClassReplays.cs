@@ -92,7 +92,8 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
         await foreach (var step in log.ReadAsync(first))
         {
             replayed.Add((step.Index, step.Number));
-            if (step.Differs || log.State.Comparison.DifferentField is not null)
+            var mayDrift = configuration.Class is { Drifts: true };
+            if (step.Differs || (log.State.Comparison.DifferentField is not null && !mayDrift))
                 return $"the replay differs from the log at entry {step.Index}";
             if (step is { IsCommitted: true, Call: not null } && step.Index > _committed)
                 return $"entry {step.Index} is said to be committed, but only {_committed} is";

@@ -48,8 +48,10 @@ internal sealed class ClassServers : RepeatingFaults
         var heapBytesPerByte = RoomBytes == 0 ? 0 : new MemoryPolicy(MemoryLimitBytes).SmallStoreBytes / RoomBytes;
         _heaps = new ClassHeaps(run.World.Scheduler, heapBytesPerByte, GarbageBytes * heapBytesPerByte);
         Pauses = new VersionPauses(run.World, cluster.Situations);
+        if (configuration.Class is { Drifts: true })
+            Drift = new ClassDrift(run.World, cluster, configuration.ElectionTimeout);
         var codes = tested.Older.Append(tested.Class);
-        _releases = [.. codes.Select(code => new CheckedClass(code, checks, _heaps, Pauses))];
+        _releases = [.. codes.Select(code => new CheckedClass(code, checks, _heaps, Pauses, Drift))];
         _deployed = Math.Clamp(configuration.Class?.FirstRelease ?? 0, 0, _releases.Length - 1);
         cluster.Configure(WithClass);
     }
@@ -58,6 +60,8 @@ internal sealed class ClassServers : RepeatingFaults
     public int RoomBytes => _configuration.Class?.RoomBytes ?? 0;
 
     public VersionPauses Pauses { get; }
+
+    public ClassDrift? Drift { get; }
 
     /// <summary>The latest deployed code.</summary>
     public ReplicatedClass Code => _releases[_deployed].Release;
@@ -117,7 +121,8 @@ internal sealed class ClassServers : RepeatingFaults
         {
             var hosted = server.StateMachine.State.Class.Object;
             var problem = hosted.SnapshotProblem ?? (hosted.HasShadowFailed ? hosted.ShadowProblem : null);
-            if ((server.Class?.Health.OwnDifference ?? problem) is { } alarm)
+            var difference = Drift is { HasDrifted: true } ? null : server.Class?.Health.OwnDifference;
+            if ((difference ?? problem) is { } alarm)
                 World.Fail("servers with equal states raise no alarm", alarm);
         }
     }

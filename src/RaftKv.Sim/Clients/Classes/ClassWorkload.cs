@@ -53,7 +53,8 @@ internal sealed class ClassWorkload : IWorkload
 
     public IEnumerable<string> Waiting => _clients.SelectMany(client => client.Waiting);
 
-    public bool IsDone => _clients.TrueForAll(client => client.IsClosed) && _dashboard is not { OpenVisits: > 0 };
+    public bool IsDone => _clients.TrueForAll(client => client.IsClosed) && _dashboard is not { OpenVisits: > 0 }
+        && Servers.Drift is not { IsDone: false };
 
     public TimeSpan LongestPause => _configuration.ElectionTimeout * 20;
 
@@ -67,6 +68,7 @@ internal sealed class ClassWorkload : IWorkload
     public void Start()
     {
         Servers.Start();
+        Servers.Drift?.Start();
         _clocks.Start();
         _replays.Start();
         _dashboard?.Start();
@@ -94,6 +96,7 @@ internal sealed class ClassWorkload : IWorkload
     public void Stop()
     {
         Servers.Stop();
+        Servers.Drift?.Repair();
         _clocks.Stop();
         _replays.Stop();
         _dashboard?.Stop();

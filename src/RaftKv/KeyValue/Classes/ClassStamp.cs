@@ -24,6 +24,8 @@ internal sealed record ClassStamp(int Version, NodeId Leader, long FirstCall, IR
     /// <inheritdoc cref="StateSurvey.Fields"/>
     public IReadOnlyList<ulong> Fields { get; init; } = [];
 
+    public static ClassStamp WithoutHashes(int version, NodeId leader) => new(version, leader, FirstCall: 1, []);
+
     /// <summary>Converts Unix milliseconds for a message. A clock may be beyond the last date.</summary>
     public static DateTimeOffset TimeOf(long timeMs) =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(timeMs, 0, LatestTimeMs));
@@ -81,11 +83,22 @@ internal static class LeaderCalls
     /// <summary>Runs the timers that are due. It counts as one command.</summary>
     public static KvRequest Timers { get; } = new(KvOperation.Call, "$timers");
 
+    /// <summary>
+    /// Says that the hashes in the log are those of an outvoted leader. The value is the
+    /// <see cref="ClassDifference.Fingerprint"/> of the servers that are right; 0: none are.
+    /// </summary>
+    public static KvRequest Verdict { get; } = new(KvOperation.Call, "$verdict");
+
+    /// <summary>Carries a <see cref="StatePiece"/>.</summary>
+    public static KvRequest State { get; } = new(KvOperation.Call, "$state");
+
     public static bool IsUpgrade(KvRequest request) =>
         request.Operation == KvOperation.Call && request.Key == Upgrade.Key;
 
+    /// <summary>Whether a request runs code of the class, or begins a version.</summary>
     public static bool MayChangeState(KvRequest request) =>
-        request.Operation == KvOperation.Call && request.Key != Survey.Key && request.Key != Confirm.Key;
+        request.Operation == KvOperation.Call && request.Key != Survey.Key && request.Key != Confirm.Key
+        && request.Key != Verdict.Key && request.Key != State.Key;
 
     public static bool Include(KvRequest request) =>
         request.Operation == KvOperation.Call && request.Key.Span.StartsWith((byte)'$');

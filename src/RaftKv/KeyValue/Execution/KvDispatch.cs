@@ -24,7 +24,9 @@ internal sealed class KvDispatch(KvStateMachine machine)
         _state.Sessions.Advance(command.TimeMs, command.IsOfVersion3);
         _state.Format.Record(command.Parts.Protocol);
         if (command.Operation == KvOperation.Call)
-            _state.Class.Apply(index, command.Parts.Class, command.Request, _state.Format.ChecksTimers);
+            ApplyToClass(index, command.Parts.Class, command.Request);
+        else if (_state.Class.Code is not null && UnversionedCalls.Unwrap(command) is var (call, stamp))
+            ApplyToClass(index, stamp, call);
         if (command.Request.IsReadOnly)
             return _execution.Run(command.Request, command.Limits);
         switch (command.Operation)
@@ -80,6 +82,13 @@ internal sealed class KvDispatch(KvStateMachine machine)
 
     /// <summary>Applies the next slice of the command that has paused.</summary>
     public KvResult Resume(KvCommand command) => End(command, _execution.Resume());
+
+    private void ApplyToClass(LogIndex index, ClassStamp? stamp, KvRequest call)
+    {
+        // The sessions remember results of the state that was replaced, which differ from server to server.
+        if (_state.Class.Apply(index, stamp, call, _state.Format.ChecksTimers))
+            _state.Sessions.CloseAll();
+    }
 
     private KvResult SetAlarm(KvRequest request) =>
         (_state.HasHistory ? _state.Alarms.Apply(request) : KvResult.Refused(KvStatus.Rejected, KvReason.NoHistory))

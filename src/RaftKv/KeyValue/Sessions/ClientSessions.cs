@@ -141,6 +141,14 @@ internal sealed class ClientSessions
         return new KvResult(KvStatus.Ok);
     }
 
+    /// <summary>Ends all sessions, as if they had expired.</summary>
+    public void CloseAll()
+    {
+        foreach (var group in _groups)
+            while (group.Oldest is { } session)
+                Remove(session);
+    }
+
     /// <summary>Keeps a session alive without a write.</summary>
     public KvResult KeepAlive(LogIndex index, KvCommand command) =>
         Use(index, command) is null ? Gone(command) : new KvResult(KvStatus.Ok);

@@ -4,7 +4,7 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Server;
 
-/// <summary>Tells the operator about a class with a version: in the log, the health check and the status.</summary>
+/// <summary>Tells the operator about a class: in the log, the health check and the status.</summary>
 internal sealed partial class ClassHealth
 {
     /// <summary>The name of the health check.</summary>
@@ -18,7 +18,6 @@ internal sealed partial class ClassHealth
     private readonly ClassRoom _room;
     private readonly TimeProvider _time;
     private readonly IHostedClass _class;
-    private readonly ClassMembers _members;
     private readonly ILogger _log;
     private readonly Dictionary<KvKey, long> _loggedAt = [];
     private readonly Dictionary<KvKey, long> _timerLoggedAt = [];
@@ -29,29 +28,24 @@ internal sealed partial class ClassHealth
     private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
 
     public ClassHealth(
-        KvOptions options, Replica<KvResult> replica, KvStateMachine machine, ClassRoom room, ClassMembers members,
-        TimeProvider time, ILogger log)
+        KvOptions options, Replica<KvResult> replica, KvStateMachine machine, ClassRoom room, TimeProvider time,
+        ILogger log)
     {
         _replica = replica;
         _machine = machine;
         _room = room;
         _time = time;
         _class = options.Class!;
-        _members = members;
         _log = log;
         _acceptedThrough = options.ClassServing.AcceptsReplay ? replica.Raft.LastIndex : null;
+        if (_acceptedThrough is not null)
+            State.Comparison.Difference = null;
         State.Threw = Threw;
         State.Ran = LogTimers;
     }
 
     /// <summary>The failure of the health check; <see langword="null"/> if it passes.</summary>
-    public string? Fault => OwnDifference ?? DifferenceOfAllOthers() ?? SnapshotFault;
-
-    /// <summary>
-    /// The part of <see cref="Fault"/> for which calls should go to another server. It never hits all servers, because
-    /// then no command could arrive to correct the state.
-    /// </summary>
-    public string? FollowerFault => _replica.Raft.Role == Role.Leader ? null : OwnDifference;
+    public string? Fault => OwnDifference ?? SnapshotFault;
 
     /// <summary>The exceptions of methods that have become answers. Any thread may read it.</summary>
     public long Exceptions { get; private set; }
@@ -59,10 +53,11 @@ internal sealed partial class ClassHealth
     /// <inheritdoc cref="IHostedClass.WarningsOf"/>
     public IReadOnlyList<string> Warnings { get; private set; } = [];
 
-    public string? OwnDifference => State.Comparison.Difference is var (leader, location)
-        ? $"{State.Name} on {Self.Name} differs from {(leader == Self ? "its own first run" : leader.Name)} in "
-            + $"{location}. The class is not deterministic, or a change of its code is not behind "
-            + "Replicated.Version"
+    public string? OwnDifference => State.Comparison.Difference is var (leader, location, _)
+        ? $"{State.Name} on {Self.Name} "
+            + (leader == NodeId.None ? "" : $"differs from {(leader == Self ? "its own first run" : leader.Name)} in ")
+            + $"{location}, so it answers no call. The class is not deterministic, or a change of its code is not "
+            + "behind Replicated.Version"
         : null;
 
     public string? ShadowWarning => State.Object.ShadowProblem is { } problem
@@ -104,14 +99,6 @@ internal sealed partial class ClassHealth
         Warnings = [.. _class.WarningsOf(State.Version).Select(warning => $"{State.Name}: {warning}")];
         foreach (var warning in Warnings)
             LogWarning(_log, warning);
-    }
-
-    /// <summary>Returns a difference that all other members report. Then this leader is a suspect, too.</summary>
-    private string? DifferenceOfAllOthers()
-    {
-        var others = _members.All.Where(one => one.Member.Id != Self).Select(one => one.Report?.Difference)
-            .OfType<string>().ToArray();
-        return others.Contains("") ? null : others.FirstOrDefault();
     }
 
     private void Threw(KvRequest request, Exception failure)

@@ -1,4 +1,3 @@
-using System.Text;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Scheduling;
@@ -25,16 +24,24 @@ internal sealed class ClassMembers(
     public IEnumerable<(Member Member, ClassReport? Report)> All => raft.Configuration.Members.Select(
         member => (member, member.Id == raft.Id ? own() : _peers.Find(peer => peer.Id == member.Id)?.Report));
 
+    /// <summary>Whether each other member has answered, or has failed to.</summary>
+    public bool HasAskedAll => raft.Configuration.Members.All(
+        member => member.Id == raft.Id || _peers.Exists(peer => peer.Id == member.Id && peer.WasAsked));
+
     /// <summary>Asks the members whose reports are old or missing.</summary>
-    public void Ask()
+    /// <param name="isUrgent">Whether calls wait for a change of the reports.</param>
+    /// <param name="noneIsSound">See <see cref="ClassAgreement.NoneIsSound"/>. The question tells the members.</param>
+    public void Ask(bool isUrgent, bool noneIsSound)
     {
         _peers.RemoveAll(peer => raft.Configuration.Find(peer.Id)?.Address != peer.Address);
-        var interval = raft.Options.ElectionTimeout * TimeoutsBetweenQuestions;
+        var interval = isUrgent
+            ? raft.Options.HeartbeatInterval
+            : raft.Options.ElectionTimeout * TimeoutsBetweenQuestions;
         foreach (var member in raft.Configuration.Members.Where(member => member.Id != raft.Id))
         {
             var peer = _peers.Find(known => known.Id == member.Id) ?? Add(member);
             if (peer.Report is null || time.GetElapsedTime(peer.AnsweredAt) >= interval)
-                peer.Question.Start(_ => AskAsync(member, peer));
+                peer.Question.Start(_ => AskAsync(member, peer, noneIsSound));
         }
     }
 
@@ -54,7 +61,8 @@ internal sealed class ClassMembers(
         if (!isEnough)
             return null;
         // The older code may be needed for the repair, and could not start after a new version.
-        if (Array.Exists(reports, report => report.Difference.Length > 0))
+        // If all differ, the new version may be the repair.
+        if (Array.Exists(reports, report => report.Differs) && Array.Exists(reports, report => !report.Differs))
             return HostedVersion.None;
         var next = reports.Append(own()).MinBy(report => report.Newer.Number)!.Newer;
         // A member shows that its code fits the version in force by running it.
@@ -129,7 +137,7 @@ internal sealed class ClassMembers(
         return _peers[^1];
     }
 
-    private async Task AskAsync(Member member, Peer peer)
+    private async Task AskAsync(Member member, Peer peer, bool noneIsSound)
     {
         // The leader's own link tries to connect, so a second connection need not.
         if (!channels.IsReachable(peer.Id))
@@ -139,7 +147,7 @@ internal sealed class ClassMembers(
             return;
         }
 
-        peer.Report = await ClassReport.AskAsync(channels, member, raft.Options.MemberCallTimeout);
+        peer.Report = await ClassReport.AskAsync(channels, member, raft.Options.MemberCallTimeout, noneIsSound);
         peer.WasAsked = true;
         if (peer.Report is null || !_peers.Contains(peer))
             return;
@@ -157,53 +165,5 @@ internal sealed class ClassMembers(
         public long AnsweredAt { get; set; }
 
         public bool WasAsked { get; set; }
-    }
-}
-
-/// <summary>A member's report on its class.</summary>
-/// <param name="InForce">The version that it runs.</param>
-/// <param name="Newer">The version of its code, if that is newer; otherwise none.</param>
-/// <param name="Difference">How it differs from a leader; empty if it does not.</param>
-/// <param name="ClockMs">Its wall clock in Unix milliseconds; 0 if its class has no version.</param>
-internal sealed record ClassReport(int InForce, HostedVersion Newer, string Difference, long ClockMs = 0)
-{
-    /// <summary>The request for a report. A server whose class has no version rejects it, as 0.3.0 does.</summary>
-    public static KvRequest Question { get; } = new(KvOperation.Query, "$report");
-
-    /// <summary>The version of its code.</summary>
-    public int Code => Math.Max(InForce, Newer.Number);
-
-    /// <returns><see langword="null"/> if the member does not answer in time.</returns>
-    public static async Task<ClassReport?> AskAsync(MemberChannels channels, Member member, TimeSpan timeout)
-    {
-        var question = new KvCommand(Question, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
-        return In(await channels.AskAsync(member, question, timeout));
-    }
-
-    /// <returns><see langword="null"/> if the member has not answered.</returns>
-    public static ClassReport? In(KvReply? reply)
-    {
-        if (reply is not { Status: KvStatus.Ok, Result.Value: { } value })
-            return reply?.Status == KvStatus.Rejected ? new ClassReport(0, HostedVersion.None, "") : null;
-        try
-        {
-            var reader = new SpanReader(value.Span, "report of a class");
-            return new ClassReport(
-                (int)reader.Number("version", 0, int.MaxValue), HostedVersion.Read(ref reader),
-                Encoding.UTF8.GetString(reader.Key("difference").Span),
-                reader.Number("clock", 0, ClassStamp.LatestTimeMs));
-        }
-        catch (InvalidDataException)
-        {
-            return null;
-        }
-    }
-
-    public void Write(ref SpanWriter writer)
-    {
-        writer.Varint((ulong)InForce);
-        Newer.Write(ref writer);
-        writer.Bytes(Encoding.UTF8.GetBytes(Difference));
-        writer.Varint((ulong)ClockMs);
     }
 }

@@ -5,12 +5,13 @@ using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
-/// <summary>Serves a class whose code declares a version. It builds the parts for that, and routes to them.</summary>
+/// <summary>Serves a class. It builds the parts for that, and routes to them.</summary>
 /// <remarks>
 /// A command takes the way of every write, once <see cref="ClassLeader"/> admits it. <see cref="ClassQueries"/> runs
 /// queries on a worker thread, and <see cref="ClassWaiters"/> repeats those that wait for a change. The leader learns
 /// the members' versions and clocks from <see cref="ClassMembers"/>, and <see cref="ClassHealth"/> reports what is
-/// wrong.
+/// wrong. <see cref="ClassAgreement"/> keeps a server that differs from answering, and <see cref="ClassTrust"/> is the
+/// operator's way out.
 /// </remarks>
 internal sealed class ClassServer : IDisposable
 {
@@ -18,7 +19,8 @@ internal sealed class ClassServer : IDisposable
     private readonly KvStateMachine _machine;
     private readonly TimeProvider _time;
     private readonly IHostedClass _class;
-    private readonly ClassRoom _room;
+    private readonly ClassRoom? _room;
+    private readonly ClassTrust _trust;
     private readonly ClassQueries _queries;
     private readonly ObsoleteEntries _obsolete;
     private readonly SkippedVersionGuard _skipped;
@@ -28,11 +30,12 @@ internal sealed class ClassServer : IDisposable
         Referral referral, LiveSettings settings, MemberChannels channels, KvProposer proposer,
         LeaderMaintenance maintenance, ClassRoom room)
     {
-        _room = room;
+        // A class without a version has no limit of memory.
+        _room = options.Class!.Newest.Number > 0 ? room : null;
         _replica = replica;
         _machine = machine;
         _time = platform.Time;
-        _class = options.Class!;
+        _class = options.Class;
         var serving = options.ClassServing;
         var log = platform.Logging.CreateLogger("RaftKv.Class");
         var members = new ClassMembers(replica.Raft, channels, replica.Background, _time, Report);
@@ -41,10 +44,13 @@ internal sealed class ClassServer : IDisposable
         _obsolete = new ObsoleteEntries(replica, serving.AcceptsReplay);
         _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
         Clocks = new ClockMonitor(members, _time, replica.Raft.Options.ElectionTimeout, log);
-        Health = new ClassHealth(options, replica, machine, room, members, _time, log);
+        Health = new ClassHealth(options, replica, machine, room, _time, log);
+        Agreement = new ClassAgreement(replica, machine, members, channels, Health, referral, log);
+        _trust = new ClassTrust(replica, machine, proposer, members, channels, referral, _time, log);
         Pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
         Leader = new ClassLeader(
-            options, replica, machine, proposer, maintenance, members, Health, Clocks, surveys, Pauses, platform, log);
+            options, replica, machine, proposer, maintenance, members, Health, Agreement, _trust, Clocks, surveys,
+            Pauses, platform, log);
         State.ReplayEnd = replica.Raft.LastIndex;
         State.Comparison.LastLoggedSurvey = FindLastHashedSurvey(replica.Raft);
         if (_class.Newest.Number > State.Version.Number)
@@ -58,11 +64,18 @@ internal sealed class ClassServer : IDisposable
         worker.Idle += OnIdle;
         worker.Changed += OnChanged;
         machine.Applied += OnApplied;
+        replica.SnapshotInstalled += OnChanged;
+        Agreement.Differed += () => Waiters.ReferAll();
     }
 
     public ClassLeader Leader { get; }
 
     public ClassHealth Health { get; }
+
+    public ClassAgreement Agreement { get; }
+
+    /// <summary>Why this server gives no backup. If no server is sound, the leader's is better than none.</summary>
+    public string? WhyNoBackup => (Agreement.NoneIsSound ? null : Health.OwnDifference) ?? Health.SnapshotFault;
 
     public ClockMonitor Clocks { get; }
 
@@ -77,7 +90,7 @@ internal sealed class ClassServer : IDisposable
 
     /// <summary>Whether a snapshot is due. One that has failed is due again only after a survey.</summary>
     public bool WantsSnapshot => State.Object.WantsSnapshot
-        || (_obsolete.CanBeDropped && State is { HasVersion: true, Object.SnapshotProblem: null });
+        || (_obsolete.CanBeDropped && State.Object.SnapshotProblem is null);
 
     /// <inheritdoc cref="IReplicaOwner.LastObsolete"/>
     public LogIndex LastObsolete => _obsolete.Last;
@@ -88,7 +101,7 @@ internal sealed class ClassServer : IDisposable
     /// stops because its code is too new must be able to go back.
     /// </summary>
     public bool KeepsLog => State.Comparison is { Difference: not null } or { HasSkipped: true }
-        || IsAheadOfUnversionedState || _skipped.MayStop;
+        || State.AwaitsPieces || IsAheadOfUnversionedState || _skipped.MayStop;
 
     /// <summary>
     /// Whether this code may have more fields than a state without a version. Version 1 adds none. A member with later
@@ -107,15 +120,41 @@ internal sealed class ClassServer : IDisposable
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
         _skipped.Check();
+        if (Agreement.Differs)
+            OnChanged();
         nodeHealth.Add(ClassHealth.Check, () => Health.Fault ?? _skipped.Undecided);
-        nodeHealth.AddShared("memory", () => _room.Fault);
-        nodeHealth.VoterFault = () => Health.FollowerFault ?? _skipped.Undecided;
+        nodeHealth.AddShared("memory", () => _room?.Fault);
+        nodeHealth.VoterFault = () => Agreement.WhyUnready ?? _skipped.Undecided;
     }
 
-    /// <summary>Answers a query of a client, or the leader's request for a report.</summary>
-    public Task<KvReply> QueryAsync(KvCommand command, RpcReply? client) => command.Key == ClassReport.Question.Key
-        ? Task.FromResult(new KvReply(new KvResult(KvStatus.Ok, SpanWriter.Encode(Report().Write))))
-        : _queries.AnswerAsync(command, client);
+    /// <summary>Answers a query of a client, the leader's request for a report, or the operator's choice.</summary>
+    public async Task<KvReply> QueryAsync(KvCommand command, RpcReply? client)
+    {
+        if (command.Key == ClassReport.Question.Key)
+        {
+            Agreement.Hear(command.Value.Span);
+            return new KvReply(new KvResult(KvStatus.Ok, SpanWriter.Encode(Report().Write)));
+        }
+
+        if (TrustRequest.Is(command.Request))
+            return _trust.Answer(command);
+        if (command.Key == HostedVersion.Question.Key)
+            return await _queries.AnswerAsync(command, client);
+        if (Refusal() is { } refusal)
+            return refusal;
+        var reply = await _queries.AnswerAsync(command, client);
+        // The entries before the query's barrier may have shown a difference.
+        return Refusal() ?? reply;
+    }
+
+    /// <summary>Keeps a result back if a difference has shown meanwhile. A retry asks another server.</summary>
+    public async ValueTask<KvReply> CheckAsync(ValueTask<KvReply> call)
+    {
+        var reply = await call;
+        return reply.Status == KvStatus.Ok && Health.OwnDifference is { } difference
+            ? new KvReply(KvStatus.Unknown, difference)
+            : reply;
+    }
 
     /// <summary>Decides whether a command of the class may take the way of every write now.</summary>
     public GateDecision Admit(KvCommand command)
@@ -124,6 +163,8 @@ internal sealed class ClassServer : IDisposable
         // Only the leader is sure of the version. A call without a client is the question of a MethodGate.
         if (!leads && command.ClientId != default)
             return GateDecision.Pass(command);
+        if (leads && (_trust.Refusal ?? Agreement.Refusal()) is { } refusal)
+            return GateDecision.Refuse(refusal);
         if (leads && !Leader.Admits())
             return GateDecision.Hold(WaitForLeaderAsync());
         return (State.WhyUnknown(command.Request) ?? Health.WhyLogIsFull(command.Request)) is { } problem
@@ -137,12 +178,12 @@ internal sealed class ClassServer : IDisposable
         var waiting = _class.Newest.Number > State.Version.Number
             ? $"version {_class.Newest.Number} of {State.Name} begins when all members answer, have it, and agree"
             : null;
-        string?[] warnings = [_room.Warning, Health.ShadowWarning, Leader.Obstacle ?? waiting, Clocks.Warning];
+        string?[] warnings = [_room?.Warning, Health.ShadowWarning, Leader.Obstacle ?? waiting, Clocks.Warning];
         return status with
         {
             ClassName = State.Name,
             ClassVersion = State.Version.Number,
-            Faults = _room.FaultOfHeap is { } fault ? [.. status.Faults, fault] : status.Faults,
+            Faults = _room?.FaultOfHeap is { } fault ? [.. status.Faults, fault] : status.Faults,
             Warnings = [.. status.Warnings, .. warnings.OfType<string>(), .. Health.Warnings],
         };
     }
@@ -181,7 +222,12 @@ internal sealed class ClassServer : IDisposable
 
     private ClassReport Report() => new(
         State.Version.Number, _class.Newest.Number > State.Version.Number ? _class.Newest : HostedVersion.None,
-        Health.OwnDifference ?? "", Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()));
+        Health.OwnDifference ?? "", Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()))
+    {
+        Progress = Agreement.Progress,
+    };
+
+    private KvReply? Refusal() => Agreement.Differs ? _trust.Refusal ?? Agreement.Refusal() : null;
 
     private async Task<KvReply?> WaitForLeaderAsync() => await Leader.TryWaitAsync()
         ? null
@@ -190,11 +236,12 @@ internal sealed class ClassServer : IDisposable
     private void OnApplied(LogIndex index, KvCommand command, KvResult result)
     {
         ForgetReplayedResults();
-        _obsolete.OnApplied(index, command.Request);
+        _obsolete.OnApplied(index, command.Request, State.Comparison);
         _skipped.Check();
         Leader.OnApplied(command);
         Health.OnApplied(index);
-        if (LeaderCalls.MayChangeState(command.Request))
+        Agreement.Notice(index);
+        if (LeaderCalls.MayChangeState(command.Request) || State.Comparison.SettledAt == index)
             Waiters.OnChange();
     }
 
@@ -204,6 +251,7 @@ internal sealed class ClassServer : IDisposable
             return;
         _machine.State.Memory.Measure();
         Health.LogChanges();
+        Agreement.Notice(_replica.Applied);
     }
 
     private void OnIdle()

@@ -91,6 +91,9 @@ internal sealed class ClassWaiters : IDisposable
 
     public void Dispose() => ReferAll();
 
+    /// <summary>Sends all who wait to another server.</summary>
+    public void ReferAll() => _topics.Values.SelectMany(topic => topic.Waiters).ToList().ForEach(Refer);
+
     private static void Offer(Topic topic, Waiter waiter)
     {
         if (topic.Latest is var (changes, _, hash) && changes >= waiter.Changes && hash != waiter.Known)
@@ -98,8 +101,6 @@ internal sealed class ClassWaiters : IDisposable
     }
 
     private void Refer(Waiter waiter) => waiter.Answer.TrySetResult(_referral.To(NodeId.None));
-
-    private void ReferAll() => _topics.Values.SelectMany(topic => topic.Waiters).ToList().ForEach(Refer);
 
     private void ReferAllIfOutdated()
     {

@@ -4,8 +4,9 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>
-/// The entries that no server must replay again: those up to the beginning of a version, and those whose new results
-/// the operator has accepted. A snapshot replaces them at once, and the log keeps none of them for followers.
+/// The entries that no server must replay again: those up to the beginning of a version, and those whose results
+/// no longer count, by a verdict or the operator's choice. A snapshot replaces them at once, and the log keeps none of
+/// them for followers.
 /// </summary>
 internal sealed class ObsoleteEntries
 {
@@ -23,9 +24,9 @@ internal sealed class ObsoleteEntries
     /// <summary>Whether all are applied, and the log still has some.</summary>
     public bool CanBeDropped => _replica.Raft.Log.BaseIndex < Last && Last <= _replica.Applied;
 
-    public void OnApplied(LogIndex index, KvRequest request)
+    public void OnApplied(LogIndex index, KvRequest request, ClassComparison comparison)
     {
-        if (LeaderCalls.IsUpgrade(request))
+        if (LeaderCalls.IsUpgrade(request) || comparison.SettledAt == index)
             Last = LogIndex.Max(Last, index);
     }
 

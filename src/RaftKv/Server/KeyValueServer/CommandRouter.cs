@@ -34,6 +34,8 @@ internal sealed class CommandRouter(
                 return AnswerAsync(held, command, client);
         }
 
+        if (UnversionedCalls.Include(command))
+            return new(new KvReply(KvStatus.Rejected, "only a leader may write this key into the log"));
         if (hosted is null && machine.State.Class.WhyUnknown(request) is { } unknown)
             return new(new KvReply(KvStatus.Rejected, unknown));
         if (command.Operation == KvOperation.Watch)
@@ -44,7 +46,8 @@ internal sealed class CommandRouter(
             return ExecuteAfterElectionAsync(command, client);
         if (request.IsReadOnly && command.Consistency != ReadConsistency.Log)
             return reader.ReadAsync(command, client);
-        return WriteAsync(command, client, hasQueued);
+        var write = WriteAsync(command, client, hasQueued);
+        return hosted is not null && request.IsOfClass ? hosted.CheckAsync(write) : write;
     }
 
     private ValueTask<KvReply> WatchAsync(KvRequest request, RpcReply? client) =>

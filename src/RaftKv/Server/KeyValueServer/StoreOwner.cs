@@ -45,7 +45,7 @@ internal sealed class StoreOwner(
     public int LeastProtocol =>
         Math.Max(RecordedProtocol, machine.State.Raise == RevisionRaise.None ? 0 : ProtocolVersions.WithClockRevision);
 
-    public string? Difference => hosted?.Health.OwnDifference ?? hosted?.Health.SnapshotFault;
+    public string? Difference => hosted?.WhyNoBackup;
 
     public void RetryScratch() => options.ValueMemory?.Retry();
 

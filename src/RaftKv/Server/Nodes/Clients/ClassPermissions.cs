@@ -19,7 +19,8 @@ internal sealed class ClassPermissions(IReadOnlyDictionary<string, ClassPermissi
     /// <summary>The beginning of each refusal.</summary>
     public const string Denied = "permission denied";
 
-    public bool? Permits(string? client, KvRequest request) => PermissionOf(client) >= NeededFor(request.Operation);
+    public bool? Permits(string? client, KvRequest request) => PermissionOf(client)
+        >= (TrustRequest.Is(request) ? ClassPermission.Administer : NeededFor(request.Operation));
 
     public bool? PermitsAdministration(string? client) => PermissionOf(client) == ClassPermission.Administer;
 

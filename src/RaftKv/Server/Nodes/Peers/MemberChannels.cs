@@ -52,6 +52,11 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
     public Task<ServerStatus?> AskStatusAsync(string address, TimeSpan timeout) =>
         AskStatusAsync(new ChannelTarget(address, NodeId.None, ChannelUse.ShortRequests), timeout);
 
+    /// <summary>Asks the leader to hand over to this member.</summary>
+    public Task AskForLeadAsync(Member leader, TimeSpan timeout) => CallAsync(
+        TargetOf(leader), timeout,
+        channel => channel.CallAsync(group, new TransferRequest(node.Options.Id), timeout, CancellationToken.None));
+
     /// <summary>Sends a member a command that changes nothing.</summary>
     /// <returns><see langword="null"/> if the member does not answer in time, or the call is canceled.</returns>
     public async Task<KvReply?> AskAsync(
