@@ -101,6 +101,7 @@ internal sealed class ClassServer : IDisposable
     /// stops because its code is too new must be able to go back.
     /// </summary>
     public bool KeepsLog => State.Comparison is { Difference: not null } or { HasSkipped: true }
+        || _replica.Applied < State.Comparison.LastLoggedSurvey
         || State.AwaitsPieces || IsAheadOfUnversionedState || _skipped.MayStop;
 
     /// <summary>
