@@ -37,7 +37,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public CallOutcome Run(KvRequest request, CallInput input = default)
     {
-        // Release 0.6.0 throws at an enum member that is newer than the version. What callers were told must stay.
+        // A logged call may have thrown at an enum member newer than its version. What callers were told must stay.
         if (input.LoggedResult == ClassMethod.HashOfUnstorable)
         {
             var asLogged = new ClassInstance(replicated, rules.WithoutNewNames, value, timers);

@@ -16,7 +16,7 @@ namespace RaftKv.Classes;
 /// </remarks>
 internal sealed class ClassSchema
 {
-    /// <summary>The entry for the <see cref="ArgumentRanges"/>. Release 0.5.0 writes none, and ignores it.</summary>
+    /// <summary>The entry for the <see cref="ArgumentRanges"/>. A stored version may have none.</summary>
     public const string Ranges = "(ranges)";
 
     /// <summary>The name of the class itself, which may change freely.</summary>
@@ -50,7 +50,7 @@ internal sealed class ClassSchema
 
     public string Text { get; }
 
-    /// <summary>The text as release 0.5.0 writes it: with the removed cases that this code keeps.</summary>
+    /// <summary>The text of a version without ranges: with the removed cases that this code keeps.</summary>
     public string TextWithCases { get; }
 
     public ArgumentRanges ArgumentRanges { get; } = new();
@@ -175,7 +175,7 @@ internal sealed class ClassSchema
         return stored;
     }
 
-    /// <remarks>A version of release 0.5.0 has no ranges. Its successor may delete a case at once.</remarks>
+    /// <remarks>The successor of a version without ranges may delete a case at once.</remarks>
     private void RequireRemoved(Type type, string member, string description, int versionsAhead, bool hasRanges)
     {
         var place = $"{Shape.NameOf(type)}.{member}";

@@ -12,7 +12,7 @@ internal sealed class VersionChange
     private readonly List<(string Type, string Member, bool IsCase, bool IsAdded)> _members = [];
     private readonly ClassSchema _code;
 
-    // Whether nothing may be skipped. Release 0.5.0 converts everything, and a replay must repeat that.
+    // Whether nothing may be skipped. A version without ranges has converted everything, and so must a replay.
     private readonly bool _isUnknown;
 
     public VersionChange(ClassSchema code, HostedVersion from, HostedVersion to)

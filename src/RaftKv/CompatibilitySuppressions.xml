@@ -129,7 +129,21 @@
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:RaftKv.Consensus.IStateMachine`1.get_ChecksOnlyFormat</Target>
+    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Right>lib/net10.0/RaftKv.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.KeyValue.KvResult.Expired(System.String)</Target>
+    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Right>lib/net10.0/RaftKv.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0002</DiagnosticId>
+    <Target>M:RaftKv.Server.IAsyncStateMachine`1.get_ChecksOnlyFormat</Target>
     <Left>lib/net10.0/RaftKv.dll</Left>
     <Right>lib/net10.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
@@ -172,6 +186,13 @@
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.ReadOutcome.set_End(RaftKv.Server.ReadEnd)</Target>
+    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Right>lib/net10.0/RaftKv.dll</Right>
+    <IsBaselineSuppression>true</IsBaselineSuppression>
+  </Suppression>
+  <Suppression>
+    <DiagnosticId>CP0006</DiagnosticId>
+    <Target>M:RaftKv.Client.IClerk.CompareAndSwapAsync``1(RaftKv.KeyValue.KvKey,``0,System.ReadOnlyMemory{System.Byte},System.Threading.CancellationToken)</Target>
     <Left>lib/net10.0/RaftKv.dll</Left>
     <Right>lib/net10.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>

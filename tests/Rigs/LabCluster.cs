@@ -54,6 +54,12 @@ internal sealed class LabCluster(Rig rig, int count)
 
     public static KvCommand Command(KvRequest request) => new(request, default, new RequestId(1), new RequestId(1));
 
+    /// <summary>
+    /// Founds a group whose first starts are recorded already. So its members ask nobody, and log no records.
+    /// </summary>
+    public static FirstStart FoundsQuietly(Configuration founders) =>
+        FirstStart.Founds(new Configuration(founders.Members.Select(each => each with { Note = FirstStarts.Mark })));
+
     /// <summary>Changes the election time-out, and the heartbeat interval with it.</summary>
     public static KvServerOptions WithTimeout(KvServerOptions options, TimeSpan timeout)
     {

@@ -94,7 +94,7 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
 
     public int Query(ReadOnlyMemory<byte> query) => query.Length;
 
-    public ISnapshotCut Cut() => new PlainSnapshot();
+    public ISnapshotCut Cut() => new PlainSnapshot(1);
 
     public ISnapshotRestore BeginRestore() => new PlainSnapshot();
 }

@@ -32,7 +32,7 @@ internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string
     private readonly ConcurrentDictionary<ObjectShape, Layout> _layouts = [];
     private readonly ConcurrentDictionary<(Type, string), bool> _members = [];
 
-    /// <summary>The format of a class without a version, which release 0.3.0 reads.</summary>
+    /// <summary>The format of a class without a version.</summary>
     public static StoredFormat Unversioned { get; } = new(0, StoredUse.State);
 
     /// <summary>The format of a state with every field of this program.</summary>

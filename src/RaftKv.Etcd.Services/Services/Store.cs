@@ -198,6 +198,13 @@ internal sealed class Store
             throw EtcdException.Stopped();
     }
 
+    /// <summary>Waits until the store keeps history, and has raised its revision after a restore.</summary>
+    public async ValueTask AwaitRevisionAsync(Call call)
+    {
+        if (StateMachine is not { HasHistory: true, AwaitsRevision: false })
+            await WaitUntilAsync(() => StateMachine is { HasHistory: true, AwaitsRevision: false }, call.Cancellation);
+    }
+
     /// <summary>Reads a slice of this member's state, once it has history and is that of an applied entry.</summary>
     /// <param name="read">Reads until the slice is over.</param>
     /// <param name="call">The call.</param>
@@ -206,8 +213,7 @@ internal sealed class Store
     public async ValueTask<T> ReadStateAsync<T>(Func<T> read, Call call, TurnShare? share = null)
     {
         share ??= Turns.LongReads;
-        if (StateMachine is not { HasHistory: true, AwaitsRevision: false })
-            await WaitUntilAsync(() => StateMachine is { HasHistory: true, AwaitsRevision: false }, call.Cancellation);
+        await AwaitRevisionAsync(call);
         await NextSliceAsync(share, call);
         try
         {

@@ -160,6 +160,7 @@ internal sealed class AuthService(Store store, UserDirectory directory, IPasswor
     private async ValueTask CatchUpAsync(Call call)
     {
         await store.Reads.PassBarrierOrMoveAsync(call);
+        await store.AwaitRevisionAsync(call);
         await store.NextSliceAsync(store.Turns.Reads, call);
     }
 

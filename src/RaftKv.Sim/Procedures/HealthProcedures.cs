@@ -71,6 +71,8 @@ internal sealed class HealthProcedures(Site site)
 
     private void Pause(Machine node)
     {
+        // The end of a stalled turn would end this pause, too.
+        site.World.Await($"the end of a stall of {node.Address}", () => !node.Host.IsPaused);
         site.Say($"finds that {node.Address} stands still");
         node.Host.Pause();
         Promise.Health.Require(!Health.Live(node).IsHealthy, $"{node.Address} is alive although it stands still");

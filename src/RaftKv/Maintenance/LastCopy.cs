@@ -29,7 +29,7 @@ internal sealed record LastCopy(string Server, SnapshotId End)
             return null;
         var (restarted, longest, _) = answers.MaxBy(answer => RankOf(answer.Status))!;
         var isRanked = newest.LastCopy.Index >= newest.Applied;
-        if (isRanked && longest is { HasLostFiles: true } && longest.LastCopy.Index > newest.Applied)
+        if (isRanked && longest!.LastCopy.Index > LogIndex.Max(longest.Commit, newest.Applied))
             return new LastCopy(restarted, longest.LastCopy);
         return newest.Applied == LogIndex.Zero ? null : new LastCopy(server, new(newest.Applied, Term.Zero));
 

@@ -28,8 +28,22 @@ public sealed class HealthTests
 
     private int Leader => Array.FindIndex(_servers, server => server?.Replica.Raft.Role == Role.Leader);
 
+    [Fact]
+    public void A_member_that_is_wiped_and_founded_again_stops()
+    {
+        var victim = (Leader + 1) % 3;
+        Write(Leader);
+        Stop(victim);
+        ((SimStorage)_hosts[victim].Storage).Volume.Wipe();
+
+        _hosts[victim].Start();
+        _world.RunFor(TimeSpan.FromSeconds(3));
+
+        Assert.False(Check(victim).IsHealthy);
+        Assert.Contains("new id", _servers[victim]!.Node.Find(GroupId.First)!.Fault);
+    }
+
     [Theory]
-    [InlineData("wiped and founded again")]
     [InlineData("wiped and joining")]
     [InlineData("an old copy")]
     public void A_member_that_has_lost_data_is_named_and_left_in_peace(string directory)

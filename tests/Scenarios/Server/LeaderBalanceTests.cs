@@ -113,7 +113,7 @@ public sealed class LeaderBalanceTests
             var options = new ReplicaOptions
             {
                 Raft = new() { Id = member.Id, ElectionPriority = priority },
-                FirstStart = FirstStart.Founds(members),
+                FirstStart = Rigs.LabCluster.FoundsQuietly(members),
             };
             for (var group = 0; group < 2; group++)
             {

@@ -108,6 +108,7 @@ public sealed class NewerCommandTests
     public void An_entry_that_is_too_long_for_a_message_is_not_stored()
     {
         Start(3);
+        _world.RunFor(TimeSpan.FromSeconds(1));
         var leader = _servers[Leader()]!.Raft;
         var follower = Array.FindIndex(_servers, server => server!.Raft.Role != Role.Leader);
         var raft = _servers[follower]!.Raft;

@@ -95,6 +95,7 @@ public sealed class SnapshotPacingTests
         Replica = options.Replica with
         {
             Raft = new() { Id = options.Replica.Raft.Id, ElectionTimeout = TimeSpan.FromSeconds(1) },
+            FirstStart = LabCluster.FoundsQuietly(options.Replica.FirstStart.Configuration!),
             MaxLogBytes = 300_000,
             TrailingBytes = 30_000,
         },

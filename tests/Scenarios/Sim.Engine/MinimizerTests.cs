@@ -87,9 +87,9 @@ public sealed class MinimizerTests
         var minimizer = UpToRemoval();
         var before = minimizer.Smallest.Plan!.Count;
 
-        minimizer.Run(mustStop: () => minimizer.Runs >= 10);
+        minimizer.Run(mustStop: () => minimizer.Smallest.Plan!.Count < before);
 
-        Assert.Equal((true, 10), (minimizer.WasStopped, minimizer.Runs));
+        Assert.True(minimizer.WasStopped);
         Assert.InRange(minimizer.Smallest.Plan!.Count, 0, before - 1);
         Assert.Equal(minimizer.Failure.Violation, Simulation.Run(minimizer.Smallest).Violation);
     }

@@ -35,7 +35,7 @@ public sealed class SilenceTests : IDisposable
         using var member = await StartAsync();
         await FillAsync();
 
-        Array.ForEach(Directory.GetFiles(Data, "*.log"), File.Delete);
+        Array.ForEach(Directory.GetFiles(Data, "wal-*"), File.Delete);
 
         await member.PrintsAsync("has lost its files");
         using var http = new HttpClient();

@@ -126,7 +126,7 @@ public sealed class DataDirectoryTests : IDisposable
             for (var key = 0; key < 20; key++)
                 await clerk.PutAsync($"key{key}", new string('v', 100));
         });
-        var file = Directory.GetFiles(_directory.File("data"), "wal-*").Single();
+        var file = Directory.GetFiles(_directory.File("data"), "wal-*.log").Single();
         var damaged = await File.ReadAllBytesAsync(file);
         damaged.AsSpan(SectorBytes, SectorBytes).Clear();
         await File.WriteAllBytesAsync(file, damaged);

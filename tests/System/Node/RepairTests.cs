@@ -10,7 +10,7 @@ public sealed class RepairTests
 {
     [Theory]
     [InlineData("snapshot-*")]
-    [InlineData("wal-*")]
+    [InlineData("wal-*.log")]
     public async Task A_node_with_damaged_data_gets_a_snapshot_from_another_member(string damaged)
     {
         using var nodes = new NodeProcesses(electionTimeoutMs: 1000);

@@ -124,7 +124,7 @@ public sealed class ServeTests : IDisposable
     public async Task A_damaged_log_is_reported_with_its_directory()
     {
         Assert.Equal(0, await InitAsync());
-        var log = Directory.GetFiles(_directory.File("data"), "wal-*").Single();
+        var log = Directory.GetFiles(_directory.File("data"), "wal-*.log").Single();
         await File.WriteAllBytesAsync(log, new byte[4096]);
         using var node = Serve(1);
         Assert.Equal(1, await node.ExitCodeAsync());

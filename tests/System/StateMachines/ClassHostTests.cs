@@ -147,7 +147,7 @@ public sealed class ClassHostTests : IDisposable
                 await host.Services.GetRequiredService<ReplicatedClient<Counter>>().CallAsync(c => c.Add(1));
         }
 
-        var file = Directory.GetFiles(_directory.File("1"), "wal-*").Single();
+        var file = Directory.GetFiles(_directory.File("1"), "wal-*.log").Single();
         var log = await File.ReadAllBytesAsync(file);
         log[log.AsSpan().LastIndexOfAnyExcept((byte)0) / 4 * 3] ^= 1;
         await File.WriteAllBytesAsync(file, log);

@@ -30,9 +30,7 @@ internal sealed class ObsoleteEntries
             Last = LogIndex.Max(Last, index);
     }
 
-    /// <summary>
-    /// Finds an upgrade among the entries before the snapshot. A log of release 0.4.0 may have kept one.
-    /// </summary>
+    /// <summary>Finds an upgrade among the entries before the snapshot. A stored log may have kept one.</summary>
     private static LogIndex FindUpgradeBeforeSnapshot(Raft raft)
     {
         for (var index = raft.Snapshot.Index; index > raft.Log.BaseIndex; index = index.Previous)

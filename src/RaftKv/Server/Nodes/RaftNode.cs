@@ -271,7 +271,7 @@ public sealed class RaftNode : IDisposable
         replica.Notices.Changed += () => _outages.Update(group, replica);
         if (isFirst)
             Incarnations.Attach(replica, new FounderGuard(this, replica));
-        if (!replica.Raft.IsBlank)
+        if (!replica.Raft.IsBlank && !(isFirst && Incarnations.IsAsking))
             ((IReplica)replica).Gone(NodeId.None);
         Links.DialVotersIfLearner(replica.Raft);
         if (_groups.Count > 1 && _options.SpreadLeaders)

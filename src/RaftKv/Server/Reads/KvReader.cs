@@ -29,7 +29,10 @@ internal sealed class KvReader(IReplica replica, KvStateMachine machine, ReadGat
             return gate.SendElsewhere();
         if (IsUnwanted(command.Request, client))
             return Disconnected;
-        if (upgrades.LacksHistory(command.Request))
+        // A backup begins by asking for the map of the shards, and must work without a leader.
+        var asksForMap = command is { Operation: KvOperation.Get, Consistency: ReadConsistency.Stale }
+            && command.Key == Client.ShardMap.Key && !command.Request.NeedsHistory;
+        if (!asksForMap && upgrades.LacksHistory(command.Request))
             return UpgradeGates.NoHistory;
         KvResult result;
         KvExecution? paused;

@@ -42,7 +42,8 @@ internal sealed class ReplicaApplier<TResult>(
             if (entry.Index != Applied.Next)
                 throw new InvariantViolationException(
                     "applied in order", $"entry {entry.Index} follows applied index {Applied}");
-            if (replica.Owner.IsWorkerBusy || !peers.MayApply(entry) || !MayApply(entry))
+            // The node may wait for a file, which a withdrawn one never writes.
+            if (replica.Owner.IsWorkerBusy || !(raft.HasCommittedAlone || peers.MayApply(entry)) || !MayApply(entry))
                 break;
             var wasBegun = replica.State.Stage == StateStage.Applying;
             if (!wasBegun)

@@ -222,7 +222,7 @@ internal sealed class LedgerLab : GroupLab<long>
         Storage = new StorageOptions { SegmentBytes = 4096, SnapshotChunkBytes = 1000 },
         Replica = new ReplicaOptions
         {
-            FirstStart = FirstStart.Founds(new Configuration(Voters())),
+            FirstStart = LabCluster.FoundsQuietly(new Configuration(Voters())),
             Raft = new RaftOptions
             {
                 Id = member.Id,

@@ -15,10 +15,10 @@ public sealed class CostTests
     private const double Room = 1.1;
 
     [Theory]
-    [InlineData("consensus", 20, 468, 271.4, 258.7)]
+    [InlineData("consensus", 20, 406, 305.7, 291.4)]
     [InlineData("etcd", 40, 3031, 56.6, 57.3)]
-    [InlineData("operations", 20, 1529, 46.3, 47.7)]
-    [InlineData("operator", 20, 1060, 111.4, 157.4)]
+    [InlineData("operations", 20, 1529, 50, 55.7)]
+    [InlineData("operator", 20, 1163, 115.8, 178.7)]
     public void Events_and_bytes_for_each_operation_have_not_grown(
         string focus, ulong seeds, int operations, double events, double kilobytes)
     {

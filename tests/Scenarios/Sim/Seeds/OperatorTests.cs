@@ -26,7 +26,7 @@ public sealed class OperatorTests
 
     [Fact]
     public void The_clients_of_etcd_get_answers_after_a_recovery_from_one_node() => RequireAnswerAfter(
-        @"the operator loses all nodes but n\d, and .* with bump 1", "",
+        @"the operator loses all nodes but n\d, and .* with bump (1|by the clock)", "",
         drawn => drawn is { Etcd: not null, Nodes: > 1, Operator.UsesEtcdFlags: false });
 
     [Fact]

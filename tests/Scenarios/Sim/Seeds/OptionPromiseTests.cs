@@ -50,6 +50,7 @@ public sealed class OptionPromiseTests
         ["Replica.Raft.MaxWaitingReads"] = "A_leader_refuses_reads_beyond_its_limit",
         ["Replica.Raft.MaxInflightBytes"] = "The_window_also_limits_bytes_but_one_append_always_fits",
         ["Replica.Raft.MaxUncommittedBytes"] = "A_leader_refuses_commands_while_it_has_too_many_uncommitted_bytes",
+        ["Replica.AcceptRefusedThroughEntry"] = "The_setting_also_accepts_a_command_that_the_server_has_missed",
         ["Replica.SnapshotLogPercent"] = "A_large_state_delays_the_next_snapshot",
         ["Replica.TrailingBytes"] = "The_trailing_entries_are_limited_by_number_and_bytes",
         ["Storage.SegmentBytes"] = "Each_file_of_the_log_has_the_size_of_a_segment",

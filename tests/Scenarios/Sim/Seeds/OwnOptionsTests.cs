@@ -25,6 +25,7 @@ public sealed class OwnOptionsTests
         ["Address"] = Identity,
         ["ListenAddress"] = "a simulated host has one address",
         ["NodesReturn"] = Identity,
+        ["Replica.AcceptRefusedThroughEntry"] = "it is no tuning: it names an entry of one log",
         ["Replica.FirstStart"] = Identity,
         ["Replica.Raft.Id"] = Identity,
         ["KeyValue.MaxHistoryBytes"] = ById,

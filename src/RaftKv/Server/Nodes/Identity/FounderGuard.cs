@@ -13,6 +13,8 @@ namespace RaftKv.Server;
 /// </remarks>
 internal sealed class FounderGuard
 {
+    private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
+
     private readonly RaftNode _node;
     private readonly IReplica _replica;
     private readonly MemberChannels _channels;
@@ -65,8 +67,11 @@ internal sealed class FounderGuard
 
     private void Answered()
     {
-        // The node has dropped the answers to its first pre-votes.
-        if (--_openQuestions == 0 && IsUndecided)
+        if (--_openQuestions > 0)
+            return;
+        _channels.CloseIdle();
+        // Only now would the node hear the answers to its pre-votes.
+        if (IsUndecided)
             _replica.Gone(NodeId.None);
     }
 
@@ -80,7 +85,7 @@ internal sealed class FounderGuard
             // A founder that reads its data may have the record. At first, it does not know how much it has to read.
             if (status is not { IsStarting: true } || (status.StartBytes == 0 && attempt > 0))
                 return;
-            await Task.Delay(Raft.Options.HeartbeatInterval, _node.Time);
+            await Task.Delay(_pause, _node.Time);
         }
     }
 

@@ -90,6 +90,9 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
     /// <summary>Closes the channels that lead to no member of any of the node's groups.</summary>
     public void ForgetFormerMembers() => Kept.Close(target => target.Use != ChannelUse.NewMember && !IsMember(target));
 
+    /// <summary>Closes the channels that no call uses now.</summary>
+    public void CloseIdle() => Kept.Close(target => target.Use != ChannelUse.NewMember);
+
     private bool IsMember(ChannelTarget target) => node.Groups
         .SelectMany(each => node.Find(each)!.Raft.Configuration.Members)
         .Select(TargetOf)

@@ -39,7 +39,7 @@ internal sealed class ReplicaBackups<TResult>(
             }
 
             _inMemory ??= new(replica, raft, machine, persister.ChunkBytes);
-            return snapshots.IsSaving || replica.Applied < snapshot.Index
+            return snapshots.IsSaving || (raft.HasCommittedAlone && replica.Applied < raft.CommitIndex)
                 ? null
                 : await _inMemory.ReadAsync(snapshot, offset);
         }
