@@ -86,7 +86,7 @@ internal sealed record DataPaths(string Data, string Log)
             names = ofData.Concat(Names(Log).Where(BelongsToLog));
         }
 
-        return [.. names.Order(StringComparer.Ordinal)];
+        return [.. names.Union(new SegmentLinks(Log).Segments).Order(StringComparer.Ordinal)];
 
         static IEnumerable<string> Names(string directory) => Directory.EnumerateFiles(directory)
             .Select(path => Path.GetFileName(path)).Where(name => !SegmentLinks.Include(name));

@@ -34,7 +34,7 @@ internal sealed class PlainFiles(string directory, bool isReadOnly) : IDisk
     /// <inheritdoc/>
     public ValueTask<IDiskFile> OpenAsync(string name)
     {
-        var path = _paths.Of(name);
+        var path = new SegmentLinks(_paths.Log).Find(_paths.Of(name));
         var handle = HeldFiles.Open(() => isReadOnly ? OpenForReading(path) : OpenForWriting(path));
         return new(new PlainFile(path, handle));
     }

@@ -22,11 +22,19 @@ internal sealed class SegmentLinks(string directory)
     /// <summary>Whether links stand for the log, even if its segments have lost their first names.</summary>
     public bool HaveLog => File.Exists(_marker) && Links.Length > 0;
 
+    /// <summary>The first names of the segments that links stand for.</summary>
+    public IEnumerable<string> Segments => HaveLog ? Links.Select(link => Path.GetFileName(SegmentOf(link))) : [];
+
     private string[] Links => [.. DataPaths.OwnIn(directory, Pattern)];
 
     /// <summary>Whether a file is a link or the marker. Nobody else needs to see those.</summary>
     public static bool Include(string name) =>
         name == MarkerName || (name.EndsWith(Ending, StringComparison.Ordinal) && OwnFiles.Include(name));
+
+    /// <summary>The path at which to read a file, without a change of the directory.</summary>
+    public string Find(string path) => !File.Exists(path) && Segments.Contains(Path.GetFileName(path))
+        ? LinkOf(path)
+        : path;
 
     /// <summary>Gives all segments their first names back. Call it before the log is read.</summary>
     public void RestoreAll()

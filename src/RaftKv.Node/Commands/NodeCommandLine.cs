@@ -121,7 +121,7 @@ internal static class NodeCommandLine
         if (StrayFlags.Find(parsed).ToArray() is [_, ..] stray)
             return [.. stray, "If it is data, put `--` before it, and all options before that."];
         return parsed.Errors.Count > 0
-            ? parsed.Errors.Select(problem => problem.Message)
+            ? parsed.Errors.Select(problem => problem.Message).Append(StrayFlags.Guess(parsed)).Except([""])
             : parsed.Tokens.Where(token => SettingsText.IsDamaged(token.Value))
                 .Select(token => $"'{token.Value}' is not UTF-8.");
     }

@@ -29,6 +29,13 @@ internal static partial class StrayFlags
                select $"{flag} is not an option of `{string.Join(' ', CommandHelp.Path(command))}`.{advice}";
     }
 
+    /// <summary>Names what the first word that the parser does not know may stand for; empty if nothing.</summary>
+    public static string Guess(ParseResult parsed) =>
+        parsed is { UnmatchedTokens: [var word, ..], CommandResult.Command: var command }
+            ? Spelling.Advice(word, Options(command).Concat<Symbol>(command.Subcommands).Select(each => each.Name))
+                .TrimStart()
+            : "";
+
     private static string Advice(string flag, Command command, bool isKey)
     {
         var name = flag.TrimStart('-');

@@ -24,7 +24,8 @@ public sealed class MissingStorageException : IOException
     internal static MissingStorageException OfLostLog(
         string replace = "To replace it, remove it from the cluster and add it again with a new id.") => new(
         "A node has run in this directory, but its write-ahead log is missing. Does a job delete *.log? If the files "
-        + "were moved, put them back. If the other members have a leader, move the directory away, and replace this "
+        + "were moved, put them back. Files wal-*.keep have the log, unless 0.12.0 has written here since: rename them "
+        + "to wal-*.log. Otherwise, if the other members have a leader, move the directory away, and replace this "
         + $"member. {replace} Without a leader, stop no member that still runs before you have tried `raftkv snapshot "
         + "save`. Then recover a member that has its data, or restore a backup into new directories.");
 }

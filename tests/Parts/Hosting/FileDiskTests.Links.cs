@@ -20,6 +20,8 @@ public sealed partial class FileDiskTests
         Delete("*.log");
 
         Assert.True(DataPaths.HasData(_directory));
+        using (var inspected = await PlainFiles.OfNode(_directory, isReadOnly: true).OpenAsync(Segment(3)))
+            Assert.Equal(1, inspected.Length);
         Assert.Equal([Segment(2), Segment(3)], await ListAsync());
         Assert.Equal([3], await File.ReadAllBytesAsync(PathOfSegment(3)));
     });

@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using RaftKv.Node.Commands;
 using Xunit;
 
@@ -48,10 +50,26 @@ public sealed class WrongUsageTests
     [Theory]
     [InlineData("client del k", "'del'")]
     [InlineData("status", "'status'")]
+    [InlineData("clint", "Did you mean client?")]
+    [InlineData("serve --htp-port 1", "Did you mean --http-port?")]
     [InlineData("serve --max-session 5", "'--max-session'")]
     [InlineData(Client + "--user root user list", "'--user'")]
     public async Task An_unknown_word_is_named(string line, string word) =>
         Assert.Contains(word, await RefusedAsync(line));
+
+    [Theory]
+    [InlineData("get k", 3)]
+    [InlineData("cas k v --absent", 3)]
+    [InlineData("txn then put:k=v", 3)]
+    [InlineData("put k v", 1)]
+    public async Task No_answer_is_not_taken_for_the_answer_no(string line, int exitCode)
+    {
+        using var closed = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        closed.Bind(new IPEndPoint(IPAddress.Loopback, 0));
+        var words = $"client --endpoints 127.0.0.1:{((IPEndPoint)closed.LocalEndPoint!).Port} --timeout 1 {line}";
+
+        Assert.Equal(exitCode, await NodeCommandLine.RunAsync(words.Split(' '), TextWriter.Null, TextWriter.Null));
+    }
 
     private static async Task<string> RefusedAsync(string line)
     {

@@ -152,8 +152,10 @@ public sealed class FullDiskScenarios
         lab.Sleep(1_000);
         Assert.All(
             nodes, node => Assert.EndsWith("disks, or delete keys and compact", ProblemOfHealth(node, "NOSPACE")));
+        Assert.All(nodes, node => Assert.NotEmpty(node.Server!.Node.Health.Faults));
         Array.ForEach(nodes, node => LeaveFree(node, 100 * StoreBytes));
         lab.Sleep(3_000);
+        Assert.All(nodes, node => Assert.Empty(node.Server!.Node.Health.Faults));
         Assert.All(nodes, node => Assert.Empty(FailuresOfHealth(node)));
         lab.PutAll(nodes, _value);
     });

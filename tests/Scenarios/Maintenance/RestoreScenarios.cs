@@ -82,6 +82,22 @@ public sealed class RestoreScenarios
     });
 
     [Fact]
+    public void A_restore_with_a_bump_makes_a_state_for_the_last_release_again() => Run(lab =>
+    {
+        var nodes = lab.Found(1);
+        foreach (var bump in (long?[])[null, 0])
+        {
+            lab.PutAll(nodes, "value");
+            lab.Save(nodes);
+            Stop(nodes);
+            lab.Restore(nodes, bump);
+            lab.CheckAll(nodes, "value");
+
+            Assert.Equal(bump is null ? RevisionRaise.Done : default, nodes[0].Server!.StateMachine.State.Raise);
+        }
+    });
+
+    [Fact]
     public void A_clock_that_is_far_ahead_leaves_revisions_that_a_double_holds() => Run(lab =>
     {
         var nodes = lab.Found(3);

@@ -43,6 +43,7 @@ public sealed class EtcdStartTests : IDisposable
 
         Assert.Contains(Serves, await File.ReadAllTextAsync(_directory.File("messages")), StringComparison.Ordinal);
         Assert.Empty(Directory.GetFiles(_directory.File("a"), "wal-*"));
+        Assert.True(File.Exists(Path.Combine(_directory.File("a"), "proxy")));
         using (var second = Start("a", 0, flags))
         {
             await second.PrintsAsync(Serves);

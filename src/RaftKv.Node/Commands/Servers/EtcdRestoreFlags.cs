@@ -21,9 +21,6 @@ internal sealed class EtcdRestoreFlags
 
     private Option<string?>[] Naming => [_name, _directory, _url, _members, _token];
 
-    /// <summary>Whether these flags name the member.</summary>
-    public bool AreGiven(ParseResult parsed) => Array.Exists(Naming, flag => parsed.GetValue(flag) is not null);
-
     /// <summary>Gives the node the directory of its log, if the flags name one.</summary>
     /// <exception cref="IOException">That directory has another log, or cannot be used.</exception>
     public void AssignLogDirectory(ParseResult parsed, NodeOptions options)

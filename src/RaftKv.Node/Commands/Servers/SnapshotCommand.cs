@@ -172,8 +172,7 @@ internal static class SnapshotCommand
                         disablesAuth ? RestoredUsers.DisableAuthentication : null, placement));
             }
 
-            if (ofEtcd.AreGiven(parsed))
-                EtcdDirectory.KeepEtcdOut(options.DataDirectory);
+            EtcdDirectory.KeepEtcdOut(options.DataDirectory);
             if (disablesAuth)
                 await output.WriteLineAsync(
                     "Authentication is off: every client may do everything until `auth enable`.");

@@ -40,7 +40,8 @@ internal sealed class LogStep(LogStep? before, LogEntry? entry, long? bump = 0)
         {
             if (step._entry is { Kind: EntryKind.Command } command)
                 store.Apply(command.Index, command.Data);
-            store.BumpRevision(step._bump);
+            if (step._entry is null)
+                store.BumpRevision(step._bump);
             if (step._bump != 0)
                 bumped?.Invoke(step._bump);
         }

@@ -330,6 +330,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// </summary>
     internal void BumpRevision(long? by)
     {
+        // Without the mark of an earlier restore, the release before this one can read the state again.
+        if (_state.Raise == RevisionRaise.Done)
+            _state.Raise = RevisionRaise.None;
         if (by == 0)
             return;
         _state.Bump(by ?? 0);

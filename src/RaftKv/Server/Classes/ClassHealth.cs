@@ -56,8 +56,10 @@ internal sealed partial class ClassHealth
     public string? OwnDifference => State.Comparison.Difference is var (leader, location, _)
         ? $"{State.Name} on {Self.Name} "
             + (leader == NodeId.None ? "" : $"differs from {(leader == Self ? "its own first run" : leader.Name)} in ")
-            + $"{location}, so it answers no call. The class is not deterministic, or a change of its code is not "
-            + "behind Replicated.Version"
+            + $"{location}, so it answers no call. The class is not deterministic, or "
+            + (State.HasVersion
+                ? "a change of its code is not behind Replicated.Version"
+                : "its code has changed: start the old code, or run `raftkv client trust ID`")
         : null;
 
     public string? ShadowWarning => State.Object.ShadowProblem is { } problem
