@@ -153,6 +153,21 @@ public sealed class OwnGroupTests
         });
 
     [Fact]
+    public void Founders_do_not_wait_for_ever_for_one_that_omits_its_first_group() => Rig.Run(async rig =>
+    {
+        var omitting = NewNode(rig, 3);
+        await StartAsync(omitting, 0, Founds(1, 2, 3));
+        await StartAsync(omitting, 1, Founds(1, 2, 3));
+        await StartAsync(Restart(rig, omitting), 1, FirstStart.Refused);
+
+        var first = await StartAsync(NewNode(rig, 1), 0, Founds(1, 2, 3));
+        var second = await StartAsync(NewNode(rig, 2), 0, Founds(1, 2, 3));
+
+        await rig.SleepAsync(TimeSpan.FromSeconds(3));
+        await WriteAsync(rig, first, second);
+    });
+
+    [Fact]
     public void The_number_of_a_deleted_group_is_free_only_after_a_restart() => Rig.Run(async rig =>
     {
         var node = NewNode(rig, 1);

@@ -77,6 +77,7 @@ internal sealed class FounderGuard
 
     private async Task AskFounderAsync(Member founder)
     {
+        var progress = (Bytes: 0L, At: _node.Time.GetTimestamp());
         for (var attempt = 0; IsUndecided; attempt++)
         {
             var status = await _channels.AskStatusAsync(founder, Raft.Options.MemberCallTimeout);
@@ -84,6 +85,11 @@ internal sealed class FounderGuard
                 throw Refusal($"the member at {founder.Address} says so");
             // A founder that reads its data may have the record. At first, it does not know how much it has to read.
             if (status is not { IsStarting: true } || (status.StartBytes == 0 && attempt > 0))
+                return;
+            // A program that does not start its first group looks like one that has stopped reading.
+            if (status.StartBytesRead != progress.Bytes)
+                progress = (status.StartBytesRead, _node.Time.GetTimestamp());
+            else if (_node.Time.GetElapsedTime(progress.At) > Raft.Options.MemberCallTimeout)
                 return;
             await Task.Delay(_pause, _node.Time);
         }
