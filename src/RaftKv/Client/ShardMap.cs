@@ -39,7 +39,7 @@ public sealed record ShardMap(
     internal IReadOnlyList<string>? Refusals { get; set; }
 
     /// <summary>The key of the map in the store of the controller.</summary>
-    internal static KvKey Key { get; } = "shards";
+    internal static KvKey Key => KvKey.OfShardMap;
 
     /// <summary>The addresses of the nodes, each once. In a stored map, two nodes may have the same.</summary>
     internal IEnumerable<string> Addresses => Nodes.Select(node => node.Address).Distinct();

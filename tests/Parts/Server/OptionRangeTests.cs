@@ -27,6 +27,7 @@ public sealed class OptionRangeTests
         ["RaftOptions.HeartbeatInterval"] = (1, Ms(150)),
         ["RaftOptions.ElectionPriority"] = (0, 10),
         ["RaftOptions.SnapshotBytesPerSecond"] = (0, null),
+        ["ReplicaOptions.AcceptRefusedThroughEntry"] = (0, null),
         ["ReplicaOptions.SnapshotLogPercent"] = (0, null),
         ["ReplicaOptions.TrailingEntries"] = (0, null),
         ["ReplicaOptions.TrailingBytes"] = (0, null),

@@ -154,7 +154,9 @@ internal sealed class ClerkWorkload : IWorkload
             _cluster.Current.Groups[number].Inherited += origin =>
             {
                 oracle.Inherit(origin);
-                oracle.ReachedBefore = reached;
+                // Without the date, a store that has lost its last raise takes the same step again.
+                var hasLostRaise = reached - oracle.Present.Revision >= ClockRevision.Step;
+                oracle.ReachedBefore = hasLostRaise && !_configuration.HasRightDate() ? 0 : reached;
                 Promise.Revisions.Require(
                     oracle.Present.AwaitsClock || oracle.Present.Revision >= reached,
                     $"group {number} begins at revision {oracle.Present.Revision}, after {reached}");

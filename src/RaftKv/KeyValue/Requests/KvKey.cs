@@ -40,6 +40,9 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
     /// <summary>The first key after those that belong to the cluster itself.</summary>
     internal static KvKey AfterInternal { get; } = new KvKey(InternalPrefix).After!;
 
+    /// <summary>The key under which a controller keeps the map of the shards.</summary>
+    internal static KvKey OfShardMap { get; } = "shards";
+
     internal ReadOnlySpan<byte> Span => _bytes;
 
     /// <summary>The key's own array, for <see cref="Sharing"/>. Never change it.</summary>

@@ -31,7 +31,7 @@ internal sealed class KvReader(IReplica replica, KvStateMachine machine, ReadGat
             return Disconnected;
         // A backup begins by asking for the map of the shards, and must work without a leader.
         var asksForMap = command is { Operation: KvOperation.Get, Consistency: ReadConsistency.Stale }
-            && command.Key == Client.ShardMap.Key && !command.Request.NeedsHistory;
+            && command.Key == KvKey.OfShardMap && !command.Request.NeedsHistory;
         if (!asksForMap && upgrades.LacksHistory(command.Request))
             return UpgradeGates.NoHistory;
         KvResult result;
