@@ -39,7 +39,7 @@ public sealed class TlsCommandTests : IDisposable
             await launcher.PrintsAsync("Removing node 77: Rejected");
             Assert.Matches(@"INF client at 127\.0\.0\.1:\d+: Removing node 77: Rejected", launcher.Output);
             var plain = await TypedAsync("--endpoints", Endpoints, "--timeout", "3", "get", "greeting");
-            Assert.Equal((1, ""), (plain.ExitCode, plain.Output));
+            Assert.Equal((3, ""), (plain.ExitCode, plain.Output));
             Assert.Equal(0, await launcher.EndAsync());
         }
 

@@ -95,9 +95,7 @@ internal static class SnapshotCommand
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var backup = Existing(parsed.GetValue(file)!);
-            // The JSON says the same as the text.
-            var output = JsonOutput.IsWanted(parsed) ? TextWriter.Null : parsed.InvocationConfiguration.Output;
+            var (backup, output) = (Existing(parsed.GetValue(file)!), JsonOutput.TextStream(parsed));
             if (parsed.GetValue(ofMachine))
             {
                 JsonOutput.Print(parsed, await MachineBackups.VerifyAsync(backup, output, cancellationToken));
@@ -106,7 +104,8 @@ internal static class SnapshotCommand
 
             var json = await EtcdSnapshotFile.RecognizesAsync(backup)
                 ? await new EtcdSnapshotFile(backup, parsed.GetValue(skipHash), output, cancellationToken).VerifyAsync()
-                : BackupJson.OfVerified(backup, await DescribeAsync(backup, output, cancellationToken));
+                : BackupJson.OfVerified(
+                    backup, await DescribeAsync(backup, output, JsonOutput.IsWanted(parsed), cancellationToken));
             JsonOutput.Print(parsed, json);
             return ExitCode.Good;
         });
@@ -160,7 +159,7 @@ internal static class SnapshotCommand
             }
             else
             {
-                var parts = await DescribeAsync(backup, output, cancellationToken);
+                var parts = await DescribeAsync(backup, output, hasJson: false, cancellationToken);
                 RequireFit(options, founders, parts[^1].Shard);
                 var placement = ofShards.Place(parsed, parts, options, founders);
                 ofEtcd.AssignLogDirectory(parsed, options);
@@ -260,7 +259,7 @@ internal static class SnapshotCommand
     }
 
     private static async Task<IReadOnlyList<VerifiedPart>> DescribeAsync(
-        string path, TextWriter output, CancellationToken cancellationToken)
+        string path, TextWriter output, bool hasJson, CancellationToken cancellationToken)
     {
         var details = new List<string>();
         var hasClass = false;
@@ -276,10 +275,12 @@ internal static class SnapshotCommand
             throw new IOException($"{unreadable.Message} {MachineBackups.Advice}", unreadable.InnerException);
         }
 
-        await output.WriteLineAsync($"{path} {Screen.Paint(output, "is whole", Tone.Good)}:");
-        foreach (var part in parts)
-            await output.WriteLineAsync(Describe(part, hasClass));
-        foreach (var line in details)
+        // Beside JSON, the text has only what that lacks.
+        string[] summary = hasJson ? [] :
+        [
+            $"{path} {Screen.Paint(output, "is whole", Tone.Good)}:", .. parts.Select(part => Describe(part, hasClass)),
+        ];
+        foreach (var line in summary.Concat(details))
             await output.WriteLineAsync(line);
         return parts;
 
