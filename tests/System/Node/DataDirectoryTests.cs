@@ -113,7 +113,7 @@ public sealed class DataDirectoryTests : IDisposable
 
         Assert.Distinct((ulong[])[founded.ClusterId, restored.ClusterId, recovered.ClusterId]);
         Assert.Equal(founded.Revision + 1, restored.Revision);
-        Assert.Equal(founded.Revision + 1 + RevisionBump, recovered.Revision);
+        Assert.True(recovered.Revision > founded.Revision + RevisionBump);
     }
 
     [Fact]

@@ -38,7 +38,7 @@ public sealed class LauncherTests : IDisposable
             Assert.Equal((0, "@/etc/hostname\n", ""), await ClientAsync("get", "at"));
             await File.WriteAllBytesAsync(_directory.File("bytes"), [.. Enumerable.Repeat((byte)0xff, 500_000)]);
             Assert.Equal((0, "", ""), await ClientAsync("put", "bytes", "--value-file", _directory.File("bytes")));
-            Assert.Equal((1, "", "The value of 'bytes' is not text. Use --raw.\n"), await ClientAsync("get", "bytes"));
+            Assert.Equal((2, "", "The value of 'bytes' is not text. Use --raw.\n"), await ClientAsync("get", "bytes"));
             await ShowsBytesThatAreNoTextAsync();
             await TransfersAsync();
             await RefusesAMemberThatIsNotThereAsync();

@@ -36,7 +36,9 @@ internal static class EtcdDirectory
         var guard = Path.Combine(directory, GuardName);
         try
         {
-            if (!Path.Exists(guard))
+            if (Path.Exists(guard))
+                PrivateFiles.Restrict(directory, name => name == GuardName);
+            else
                 PrivateFiles.Replace(guard, "This directory has the data of RaftKv. This file keeps etcd out of it.\n");
         }
         catch (IOException failure) when (DiskFullException.IsCauseOf(failure))
