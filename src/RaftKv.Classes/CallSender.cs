@@ -18,12 +18,11 @@ internal sealed class CallSender(
         {
             return await execute(request, cancellationToken).OnLoopOrPool();
         }
-        catch (KvRejectedException full) when (full.Refusal == KvRefusal.OutOfSpace)
+        catch (KvRejectedException full) when (full.Refusal == KvRefusal.OutOfSpace && !full.Refusal.IsForDisk)
         {
-            // An older leader has only the words for a store, and so has one whose class has room again by now.
-            var words = $"{full.Refusal}";
-            var cause = words.Contains("[FreesMemory]", StringComparison.Ordinal)
-                ? words
+            // A leader whose class has room again by now has only the words for a store.
+            var cause = full.Refusal.Resource == KvResource.Memory
+                ? $"{full.Refusal}"
                 : "the state has filled the servers' memory. Call a command with [FreesMemory], or give the servers "
                     + "more memory";
             throw new KvRejectedException($"{method} is rejected: {cause}.") { Refusal = full.Refusal };

@@ -35,4 +35,10 @@ internal enum RefusalCause
 
     /// <summary>No majority of the voters has disk space for a write at the moment.</summary>
     FullDisk,
+
+    /// <summary>The writes in progress, or their results, may fill the store's memory or quota.</summary>
+    FullStore,
+
+    /// <summary>The leader is handing over.</summary>
+    LeaderTransfer,
 }

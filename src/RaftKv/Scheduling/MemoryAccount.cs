@@ -32,6 +32,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>Whether the real heap is nearly full, whatever the account says. It refuses large work.</summary>
     public bool IsHeapFull { get; set; }
 
+    /// <summary>Whether the memory of <see cref="MemoryUse.Keys"/> is that of a class.</summary>
+    public bool HostsClass { get; set; }
+
     /// <summary>Whether the other uses leave the values no room.</summary>
     public bool IsShort => UnmovableBytes > Policy.AmpleBytes;
 

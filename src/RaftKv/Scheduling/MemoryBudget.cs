@@ -25,6 +25,9 @@ internal sealed class MemoryBudget(long limitBytes, Func<long>? liveBytes = null
     /// <summary>The memory of all nodes that cannot move to the disk.</summary>
     public long UnmovableBytes => Sum(static tenant => tenant.Account.OwnUnmovableBytes);
 
+    /// <summary>The memory of all classes.</summary>
+    public long ClassBytes => Sum(static one => one.Account.HostsClass ? one.Account.BytesOf(MemoryUse.Keys) : 0);
+
     /// <summary>The live objects that no account has, such as a cache or a user's own state machine.</summary>
     public long ForeignBytes
     {

@@ -83,7 +83,8 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>Returns the memory that the application leaves to all classes and stores in its process.</summary>
     /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
     /// <param name="classBytes">
-    /// The size of the class that asks. It loads each snapshot as a test, which takes about two thirds of that again.
+    /// The size of all classes. Each loads its snapshots as a test, perhaps all at once, which takes about two thirds
+    /// of that again.
     /// </param>
     public long SharedStateBytes(long foreignBytes, long classBytes) =>
         Math.Min(StoreBytes, Percent(85) - foreignBytes - (classBytes / 3 * 2));
@@ -91,8 +92,9 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>Returns the size at which a class takes the rest of <see cref="SharedStateBytes"/>.</summary>
     /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
     /// <param name="otherBytes">The memory of the other classes and stores.</param>
-    public long SharedClassBytes(long foreignBytes, long otherBytes) =>
-        Math.Min(StoreBytes - otherBytes, (Percent(85) - foreignBytes - otherBytes) / 5 * 3);
+    /// <param name="otherClassBytes">The part of it that is of classes.</param>
+    public long SharedClassBytes(long foreignBytes, long otherBytes, long otherClassBytes) => Math.Min(
+        StoreBytes - otherBytes, (Percent(85) - foreignBytes - otherBytes - (otherClassBytes / 3 * 2)) / 5 * 3);
 
     /// <summary>Returns the most memory for a use.</summary>
     public long ShareOf(MemoryUse use) => Percent(use switch

@@ -109,6 +109,18 @@ public sealed class MemoryPolicyTests
         Assert.InRange(uncommitted + trailing, 1, (log / 2) - 1);
     }
 
+    [Theory]
+    [MemberData(nameof(Heaps))]
+    public void Two_classes_beside_a_cache_get_no_more_than_one(long heap)
+    {
+        var policy = new MemoryPolicy(heap);
+        var alone = policy.SharedClassBytes(foreignBytes: heap / 3, otherBytes: 0, otherClassBytes: 0);
+
+        var second = policy.SharedClassBytes(foreignBytes: heap / 3, alone / 2, otherClassBytes: alone / 2);
+
+        Assert.InRange(second, (alone / 2) - 10, (alone / 2) + 10);
+    }
+
     [Fact]
     public void A_node_without_a_limit_refuses_nothing() =>
         Assert.True(With(heap: 0, 1L << 40, 1L << 40).TryAdd(MemoryUse.Events, 1L << 40, isSmall: false));

@@ -35,7 +35,8 @@ public sealed class MemoryLimitTests
     public void Short_values_are_refused_until_keys_are_deleted(bool historyCounts, KvReason reason) =>
         Run([WithMemory(Limit, historyCounts)], async store =>
         {
-            Assert.Equal(reason, (await FillAsync(store)).Refusal?.Reason);
+            var refusal = (await FillAsync(store)).Refusal!;
+            Assert.Equal((reason, KvResource.Memory, 1), (refusal.Reason, refusal.Resource, refusal.Node));
             // The spare room of the history's open block, for bytes and for their index, does not grow with the store.
             var spare = 2 * Sizes.Default.HistoryBlockBytes;
             Assert.InRange(StoreBytes(store.Leader), _storeShare * 0.8, _storeShare + spare);

@@ -2,6 +2,7 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
+using RaftKv.Rpc;
 using RaftKv.Server;
 using RaftKv.Sim.Cluster;
 using RaftKv.Wire;
@@ -122,6 +123,25 @@ public sealed class FullDiskScenarios
         Assert.Contains(sound, node => node.Server!.Replica.Raft.Role == Role.Leader);
     });
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_leader_that_must_go_passes_over_a_voter_without_space(int full) => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var leader = LeaderOf(nodes);
+        Machine[] followers = [.. nodes.Except([leader])];
+        LeaveFree(followers[full], StoreBytes / 2);
+        lab.Sleep(5_000);
+        var term = leader.Server!.Replica.Raft.Term;
+
+        leader.Post(server => server.Replica.TransferAsync());
+        lab.Sleep(5_000);
+
+        Assert.Same(followers[1 - full], LeaderOf(nodes));
+        Assert.Equal(term.Next, leader.Server.Replica.Raft.Term);
+    });
+
     [Fact]
     public void A_passing_shortage_on_all_disks_only_delays_a_write() => Run(lab =>
     {
@@ -194,12 +214,15 @@ public sealed class FullDiskScenarios
         var refusal = Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
 
         Assert.Contains($"the disk of node {followers[0].Id}", refusal.Message);
+        Assert.Equal((KvResource.Disk, followers[0].Id), (refusal.Refusal!.Resource, refusal.Refusal.Node));
         lab.Ask(nodes, async clerk => await clerk.DeleteAsync("key0"));
         Assert.Equal(Keys - 1, LeaderOf(nodes).Server!.StateMachine.KeyCount);
     });
 
-    [Fact]
-    public void A_leader_that_has_lost_its_links_to_a_majority_with_space_refuses_no_write() => Run(lab =>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_leader_that_has_lost_its_links_to_a_majority_with_space_is_replaced(bool isIdle) => Run(lab =>
     {
         var nodes = Fill(lab, members: 5);
         var leader = LeaderOf(nodes);
@@ -215,8 +238,9 @@ public sealed class FullDiskScenarios
             lab.World.Network.Link(lost.Host.Index, leader.Host.Index).IsUp = false;
         }
 
-        lab.Sleep(3_000);
-        Put(lab, nodes);
+        lab.Sleep(isIdle ? 10_000 : 1_000);
+        if (!isIdle)
+            Put(lab, nodes);
 
         Assert.NotSame(leader, LeaderOf(nodes));
     });
@@ -287,6 +311,7 @@ public sealed class FullDiskScenarios
 
         var refusal = Assert.Throws<KvRejectedException>(() => Put(lab, nodes));
         Assert.Contains($"the disk of node {followers[0].Id}", refusal.Message);
+        Assert.Equal((KvResource.Disk, followers[0].Id), (refusal.Refusal!.Resource, refusal.Refusal.Node));
     });
 
     [Fact]
@@ -523,6 +548,37 @@ public sealed class FullDiskScenarios
 
         Assert.NotSame(full, LeaderOf(nodes));
         Assert.Equal(Keys - 1, LeaderOf(nodes).Server!.StateMachine.KeyCount);
+    });
+
+    [Fact]
+    public void The_metric_of_refusals_names_a_full_log_and_a_transfer() => Run(lab =>
+    {
+        var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
+        var leader = LeaderOf(nodes);
+        var counts = leader.Server!.Node.Rpc.RefusalCounts;
+        var down = nodes.First(node => node != leader);
+        var read = new KvCommand(KvRequest.Get("key0"), default, new(1), new(1));
+        down.Stop();
+        leader.Post(async server =>
+        {
+            var transfer = server.Replica.TransferAsync(down.Member.Id);
+            await server.Replica.NextTurn.WaitAsync();
+            await server.ProposeAsync(read);
+            await transfer;
+        });
+        LeaveFree(leader, -2 * StoreBytes);
+        lab.Sleep(1_000);
+
+        leader.Post(async server =>
+        {
+            for (var entries = 0; entries < 1_000 && server.Replica.WhyBusy is null; entries++)
+                await server.ProposeAsync(read);
+            await server.ProposeAsync(read);
+        });
+
+        Assert.Equal(
+            (1, 1, 0),
+            (counts[RefusalCause.LeaderTransfer], counts[RefusalCause.FullDisk], counts[RefusalCause.WriteQueue]));
     });
 
     [Fact]
@@ -767,6 +823,8 @@ public sealed class FullDiskScenarios
         var nodes = Fill(lab, members: 3, diskBytes: 100 * StoreBytes);
         LeaveFree(nodes.First(node => node != LeaderOf(nodes)), 0);
         lab.PutAll(nodes, _value);
+        // The leader would hand over if it had not heard of the full log yet.
+        lab.Sleep(1_000);
         var leader = LeaderOf(nodes);
         LeaveFree(leader, StoreBytes / 2);
         return (leader, nodes.Single(node => node != leader && !node.Server!.Node.Space.Own.IsLogFull));

@@ -253,7 +253,7 @@ internal sealed class StoreOracle
         {
             model = new RequestModel(state, command.Request, Limits[each], Sizes, chosen);
             isRight = IsRight(state, model, command.Request, result, session)
-                || (DiskRefusal.Is(command) && ClerkRefusals.IsRefusal(result.Refusal) && Refusals.MayLackDisk);
+                || (RefusedWrite.Is(command) && ClerkRefusals.IsRefusal(result.Refusal) && Refusals.MayLackDisk);
         }
 
         if (!isRight)

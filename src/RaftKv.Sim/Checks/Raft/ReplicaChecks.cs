@@ -37,6 +37,7 @@ internal class ReplicaChecks(ClusterChecks checks, Scheduler scheduler, Func<Rep
         var loop = scheduler.Current;
         _clock = () => loop is { IsStopped: false } && !server.Replica.IsStopped ? server.Replica.Clock : null;
         _limits = new FlowLimits(server);
+        server.Replica.Leadership.HandingOver += new HandOverPace(server.Replica.Raft, scheduler).HandingOver;
         Started(server.Replica.Raft);
     }
 

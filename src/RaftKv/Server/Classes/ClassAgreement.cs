@@ -10,8 +10,8 @@ namespace RaftKv.Server;
 /// that differs. It judges by the reports that <see cref="ClassLeader"/> collects.
 /// </summary>
 internal sealed partial class ClassAgreement(
-    Replica<KvResult> replica, KvStateMachine machine, ClassMembers members, MemberChannels channels,
-    ClassHealth health, Referral referral, ILogger log)
+    Replica<KvResult> replica, KvStateMachine machine, ClassMembers members, ClassHealth health,
+    Referral referral, ILogger log)
 {
     private const string Remedy = "Start the right code, or choose a server's state with `raftkv client trust ID`";
 
@@ -19,8 +19,6 @@ internal sealed partial class ClassAgreement(
     private (ClassDifference? Difference, LogIndex At, bool IsWitness) _noticed;
     private Term? _outvotedIn;
     private Term? _toldNoneIsSoundIn;
-    private NodeId _lastSuccessor;
-    private bool _isTransferring;
 
     /// <summary>Raised when this server begins to differ.</summary>
     public event Action? Differed;
@@ -120,18 +118,15 @@ internal sealed partial class ClassAgreement(
     /// <summary>Lets a leader that differs hand over to a voter that is sound after the same entries.</summary>
     public void HandOverIfDifferent()
     {
-        if (!Differs || _isTransferring)
-            return;
-        var successor = OtherVoters
-            .Where(one => one.Report is { Differs: false } report && !(report.Progress?.Applied < _noticed.At))
-            .Select(one => one.Member.Id).Where(channels.IsUp).OrderBy(id => id == _lastSuccessor).FirstOrDefault();
-        if (successor == NodeId.None)
-            return;
-        _isTransferring = true;
-        _lastSuccessor = successor;
-        LogHandOver(log, Raft.Id, successor, State.Name);
-        replica.Background.Run(_ => replica.TransferAsync(successor), then: () => _isTransferring = false);
+        if (Differs && replica.Leadership.TryHandOver(HandOverCause.Differs, IsSound) is { } successor)
+            LogHandOver(log, Raft.Id, successor, State.Name);
+
+        bool IsSound(NodeId voter) =>
+            members.ReportOf(voter) is { Differs: false } report && !(report.Progress?.Applied < _noticed.At);
     }
+
+    /// <inheritdoc cref="IReplicaOwner.Differs"/>
+    public bool IsKnownToDiffer(NodeId member) => members.ReportOf(member) is { Differs: true };
 
     [LoggerMessage(LogLevel.Warning, "{Node} hands the leadership to {Successor}: its own {Class} differs")]
     private static partial void LogHandOver(ILogger logger, NodeId node, NodeId successor, string @class);

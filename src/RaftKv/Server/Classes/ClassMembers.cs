@@ -21,12 +21,15 @@ internal sealed class ClassMembers(
     public event Action? Answered;
 
     /// <summary>Each member, with its last report; <see langword="null"/> if it does not answer.</summary>
-    public IEnumerable<(Member Member, ClassReport? Report)> All => raft.Configuration.Members.Select(
-        member => (member, member.Id == raft.Id ? own() : _peers.Find(peer => peer.Id == member.Id)?.Report));
+    public IEnumerable<(Member Member, ClassReport? Report)> All =>
+        raft.Configuration.Members.Select(member => (member, ReportOf(member.Id)));
 
     /// <summary>Whether each other member has answered, or has failed to.</summary>
     public bool HasAskedAll => raft.Configuration.Members.All(
         member => member.Id == raft.Id || _peers.Exists(peer => peer.Id == member.Id && peer.WasAsked));
+
+    public ClassReport? ReportOf(NodeId member) =>
+        member == raft.Id ? own() : _peers.Find(peer => peer.Id == member)?.Report;
 
     /// <summary>Asks the members whose reports are old or missing.</summary>
     /// <param name="isUrgent">Whether calls wait for a change of the reports.</param>

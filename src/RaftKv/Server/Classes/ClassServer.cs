@@ -45,7 +45,7 @@ internal sealed class ClassServer : IDisposable
         _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
         Clocks = new ClockMonitor(members, _time, replica.Raft.Options.ElectionTimeout, log);
         Health = new ClassHealth(options, replica, machine, room, _time, log);
-        Agreement = new ClassAgreement(replica, machine, members, channels, Health, referral, log);
+        Agreement = new ClassAgreement(replica, machine, members, Health, referral, log);
         _trust = new ClassTrust(replica, machine, proposer, members, channels, referral, _time, log);
         Pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
         Leader = new ClassLeader(

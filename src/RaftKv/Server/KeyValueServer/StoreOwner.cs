@@ -47,6 +47,8 @@ internal sealed class StoreOwner(
 
     public string? Difference => hosted?.WhyNoBackup;
 
+    public bool Differs(NodeId member) => hosted?.Agreement.IsKnownToDiffer(member) == true;
+
     public void RetryScratch() => options.ValueMemory?.Retry();
 
     public void DropState() => machine.Drop();

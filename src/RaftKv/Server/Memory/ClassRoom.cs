@@ -78,18 +78,30 @@ internal sealed partial class ClassRoom(
 
     /// <summary>Each class gets only a part of the rest, because the others grow until their next surveys.</summary>
     private long FreeInBudget => account.Budget is { } budget
-        ? (account.Policy.SharedStateBytes(budget.ForeignBytes, Size) - budget.BytesOf(MemoryUse.Keys)) / budget.Nodes
+        ? (account.Policy.SharedStateBytes(budget.ForeignBytes, budget.ClassBytes) - budget.BytesOf(MemoryUse.Keys))
+            / budget.Nodes
         : account.Policy.StoreBytes;
 
     /// <summary>The size at which <see cref="FreeInBudget"/> ends, if nothing else in the process changes.</summary>
     private long LimitInBudget => account is { Budget: { } budget, LimitBytes: > 0 }
-        ? account.Policy.SharedClassBytes(budget.ForeignBytes, budget.BytesOf(MemoryUse.Keys) - Size)
+        ? account.Policy.SharedClassBytes(
+            budget.ForeignBytes, budget.BytesOf(MemoryUse.Keys) - Size, Math.Max(0, budget.ClassBytes - Size))
         : long.MaxValue;
 
     /// <summary>Adds the cause to a refusal. The replicas know only that the leader has found no space.</summary>
-    public KvResult Explain(in KvResult result) => result.Refusal == KvRefusal.OutOfSpace && Fault is { } fault
-        ? result with { Refusal = result.Refusal with { Explanation = fault } }
-        : result;
+    public KvResult Explain(in KvResult result)
+    {
+        if (result.Refusal != KvRefusal.OutOfSpace || result.Refusal.IsForDisk)
+            return result;
+        var refusal = KvRefusal.OutOfSpace;
+        if (Fault is { } fault)
+        {
+            var member = memory.FreeBytes <= 0 ? memory.SmallestVoter.Member : _shortage!.Member;
+            refusal = refusal with { Resource = KvResource.Memory, Node = member.Value, Explanation = fault };
+        }
+
+        return result with { Refusal = refusal };
+    }
 
     private long FreeInProcess()
     {

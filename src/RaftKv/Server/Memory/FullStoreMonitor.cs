@@ -50,7 +50,7 @@ internal sealed class FullStoreMonitor : IDisposable
         _repeatedWrites = _machine.RepeatedWrites;
         // A class and a disk have room again without any change of the store's size, so others report those.
         var isRefused = result.Refusal?.Reason == KvReason.StoreFull && index > _lastAtStart && !isRetry;
-        if (isRefused && command.Parts.Class is null && !DiskRefusal.Is(command))
+        if (isRefused && command.Parts.Class is null && !RefusedWrite.Is(command))
             SetFullAt(DataBytes);
         else if (_fullAtBytes is { } bytes && (bytes != DataBytes || command.Operation == KvOperation.Compact))
             SetFullAt(null);

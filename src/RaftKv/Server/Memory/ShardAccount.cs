@@ -12,10 +12,11 @@ internal readonly record struct ShardFigures(
     LogIndex Applied, StoreSize Size, long HistoryBytes, long IndexBytes, IReadOnlyList<int> Members);
 
 /// <summary>The node that is the first to stop a shard.</summary>
+/// <param name="Id">The node.</param>
 /// <param name="Fullness">See <see cref="NodeRoom.FullnessWith"/>.</param>
 /// <param name="IsLimitedByHeap">Whether it reaches the limit of its heap before its quota.</param>
 /// <param name="Text">Names the node, that limit and the way out.</param>
-internal sealed record FullestNode(double Fullness, bool IsLimitedByHeap, string Text)
+internal sealed record FullestNode(int Id, double Fullness, bool IsLimitedByHeap, string Text)
 {
     /// <summary>A node's heap also has the controller, so it is full a little before its shards say so.</summary>
     public bool MayRefuse => Fullness >= 0.95;
@@ -135,7 +136,7 @@ internal sealed class ShardAccount(ShardLoads loads, int number)
         var isLimitedByHeap = room.IsLimitedByHeap(load);
         var enlarge = isLimitedByHeap ? "give that node more memory" : "raise its MaxStoreMegabytes";
         var text = $"{room.Describe(fullest.Id, load)}; delete keys, {spread}, or {enlarge}";
-        return new FullestNode(room.FullnessWith(load), isLimitedByHeap, text);
+        return new FullestNode(fullest.Id, room.FullnessWith(load), isLimitedByHeap, text);
     }
 
     private static NodeRoom RoomOf(NodeLoad node, bool holdsTwoStates) =>

@@ -86,6 +86,7 @@ public sealed class RaftNode : IDisposable
         Register(ServiceId.FullHeap, Heap);
         Space = new NodeSpace(options.Id, _groups, options.NodeOf, Files.Account, Links, platform, options.NodesReturn);
         Register(ServiceId.Reports, Space);
+        FailedSuccessors = new FailedSuccessors(options.NodeOf);
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
         Register(ServiceId.Arrivals, busy);
@@ -160,6 +161,8 @@ public sealed class RaftNode : IDisposable
     internal HeapMonitor Heap { get; }
 
     internal NodeSpace Space { get; }
+
+    internal FailedSuccessors FailedSuccessors { get; }
 
     internal AuditLog Audit { get; }
 
@@ -280,10 +283,7 @@ public sealed class RaftNode : IDisposable
     }
 
     // In the method that starts a group, this lambda's closure would keep that group's state after it has stopped.
-    private LeaderBalance NewBalance() => new(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each))
-    {
-        LacksDiskSpace = Space.Voters.IsShort,
-    };
+    private LeaderBalance NewBalance() => new(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each));
 
     /// <summary>Stops a group. Its data stays, and the group can start again.</summary>
     /// <exception cref="IOException">The disk fails. Then the node must stop.</exception>

@@ -43,6 +43,9 @@ internal interface IReplica : IDisposable
     /// <summary>Says whether the replica keeps up with its leader.</summary>
     ReplicaCondition Condition { get; }
 
+    /// <summary>Decides to whom the replica hands over.</summary>
+    LeadershipPolicy Leadership { get; }
+
     /// <summary>Lets callers wait while the replica hears no leader.</summary>
     LeaderSilence Silence { get; }
 

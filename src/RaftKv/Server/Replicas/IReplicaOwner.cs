@@ -93,6 +93,9 @@ internal interface IReplicaOwner
     /// <summary>How the state differs from a leader's, or why it cannot be saved. Either rules out a backup.</summary>
     string? Difference => null;
 
+    /// <summary>Whether this leader knows that the state of a member differs, so that it answers nobody.</summary>
+    bool Differs(NodeId member) => false;
+
     /// <summary>Lets the leader record the present members' version, before a change adds an unknown member.</summary>
     void RecordFormat()
     {

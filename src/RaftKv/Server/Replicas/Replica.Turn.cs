@@ -18,6 +18,8 @@ public sealed partial class Replica<TResult>
 
     ReplicaCondition IReplica.Condition => Condition;
 
+    LeadershipPolicy IReplica.Leadership => Leadership;
+
     BackgroundWork IReplica.Background => Background;
 
     LogSpill IReplica.Spill => Spill;
@@ -81,7 +83,7 @@ public sealed partial class Replica<TResult>
             // Another replica may have stopped in the middle of its turn.
             _effects.Clear();
             _raft.UnappliedBytes = State.IsRestoring ? _installer.UnreadBytes
-                : Condition.IsCurrent ? 0
+                : Condition.IsCurrent && Owner.LackOfSpace is null ? 0
                 : Math.Max(1, Applier.UnappliedBytes);
             TakeInputs(now);
             Outbox.ReleaseHeldMessages();

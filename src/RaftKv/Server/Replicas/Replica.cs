@@ -2,6 +2,7 @@ using System.Runtime.ExceptionServices;
 using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.Platform;
+using RaftKv.Rpc;
 using RaftKv.Scheduling;
 using RaftKv.Storage;
 
@@ -95,6 +96,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _commitNotice = new(_raft);
         _silence = new(_raft, platform.Time, Now);
         _stall = new(_raft);
+        Leadership = new(this, peers, platform.Time);
         Condition = new(this, _raft, new(this, _raft, peers.Others, Now), new(_raft, peers.Others), Now);
         _inbox = new(platform, memory, Now, RunTurn);
         _placer = new(this, _raft, peers);
@@ -108,7 +110,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Owner = createOwner?.Invoke(this) ?? machine.Owner;
         // The results come from this server's machine, so its proposals have no answer before the disk has space.
         machine.DiskWait?.Waits += _pending.Deposed;
-        machine.DiskWait?.Waits += new WaitingMachineLeader<TResult>(this, peers.Others).TryHandOver;
+        machine.DiskWait?.Waits += () => Leadership.TryHandOver(HandOverCause.MachineWaits);
         space.Loaded();
         persister.Account.Add(Disk);
         _inbox.WakeAt(_raft.NextDeadline);
@@ -151,6 +153,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
 
     internal ReplicaCondition Condition { get; }
 
+    internal LeadershipPolicy Leadership { get; }
+
     /// <summary>The requests that wait for the end of a failover.</summary>
     internal HeldRequests NextLeader { get; } = new();
 
@@ -183,7 +187,13 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal int WaitingReads => _pendingReads.Count;
 
     /// <summary>Why this leader would answer any command with Busy; <see langword="null"/> if it would not.</summary>
-    internal string? WhyBusy => _raft.WhyBusy ?? (_raft.Role == Role.Leader ? Overload?.Reason : null);
+    internal (RefusalCause Cause, string Text)? WhyBusy =>
+        _raft.WhyBusy is { } text
+            ? (_raft.Successor == NodeId.None ? RefusalCause.WriteQueue : RefusalCause.LeaderTransfer, text)
+        : _raft.Role != Role.Leader || Overload is not { Reason: { } reason } ? null
+        : (IsMachineBehind ? RefusalCause.ApplyLag
+            : Disk.IsLogFull || Disk.Wait is not null ? RefusalCause.FullDisk
+            : RefusalCause.WriteQueue, reason);
 
     internal ProposalOutcome<TResult>? Overload =>
         IsMachineBehind ? _machineBehind
@@ -293,7 +303,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         if (HasStopped())
             return Task.FromResult(TransferStatus.NotLeader);
         Moments.Reach(Moment.TransferBegins);
-        _inbox.Add(Input.Transfer(_transfers.Register(out var outcome), target));
+        var successor = target == NodeId.None ? Leadership.BestSuccessor : target;
+        _inbox.Add(Input.Transfer(_transfers.Register(out var outcome), successor));
         return outcome;
     }
 

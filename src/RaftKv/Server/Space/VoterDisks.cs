@@ -18,16 +18,14 @@ internal sealed class VoterDisks(
     /// <summary>Writes may overdraw a surplus by this part of a unit, so that its last bytes take no rounds.</summary>
     private const int OverdraftPart = 4;
 
-    private const int RoundsBetweenHandOvers = 3;
-
     /// <summary>A follower that answers for so many rounds without a report will send none.</summary>
     private const int RoundsForFirstReport = 3;
 
     /// <summary>Writes wait for a silent voter for as many election timeouts as for a shortage.</summary>
     private const int TimeoutsOfAbsence = DiskMonitor.SteadyRounds;
 
-    /// <summary>Followers usually replace a leader that commits nothing within this many rounds, if they can.</summary>
-    private const int RoundsToReplaceLeader = 8;
+    /// <summary>A leader that cannot commit waits longer, because perhaps only it cannot reach that voter.</summary>
+    private const int TimeoutsOfAbsenceInStall = 3 * TimeoutsOfAbsence;
 
     private static readonly DiskReport _enough = new(DiskBalance.Unknown, DiskShortage.None);
 
@@ -37,19 +35,8 @@ internal sealed class VoterDisks(
         Log = LogShortage.Full,
     };
 
-    /// <summary>How often this node has handed over to each voter in vain during its present shortage.</summary>
-    private readonly Dictionary<(GroupId Group, NodeId Voter), int> _handOvers = [];
-
-    /// <summary>The last term of each group meanwhile, and the rounds for which it has had a leader.</summary>
-    private readonly Dictionary<GroupId, (Term Term, int Rounds)> _terms = [];
-
-    private int _roundsUntilHandOver;
-
     /// <summary>The rounds for which each follower has answered without a report.</summary>
     private Dictionary<NodeId, int> _unreportedRounds = [];
-
-    /// <summary>The replicas with uncommitted entries, and the rounds for which they have committed nothing.</summary>
-    private Dictionary<Raft, (LogIndex Commit, int Rounds)> _stalls = [];
 
     /// <summary>The bytes of all writes that this node has admitted.</summary>
     private long _admittedBytes;
@@ -112,8 +99,13 @@ internal sealed class VoterDisks(
     /// <summary>Whether the node of another replica reports a shortage that it cannot end by itself.</summary>
     public bool LacksSpace(NodeId replica) => ReportOf(replica)?.Shortage >= DiskShortage.Recent;
 
-    /// <summary>The same for any shortage. A full node reports that it reclaims space whenever it tries to.</summary>
-    public bool IsShort(NodeId replica) => ReportOf(replica)?.Shortage > DiskShortage.None;
+    /// <summary>The last report of another replica's node; <see langword="null"/> if there is no recent one.</summary>
+    public DiskReport? ReportOf(NodeId replica) => reports.Of(nodeOf(replica))?.Report;
+
+    /// <summary>Whether a leader can commit no command, because it needs a full log in place of a silent one.</summary>
+    public bool NeedsSilentVoter(Raft leader) =>
+        leader.Configuration.Voters.Any(voter => ReportOf(voter)?.Log == LogShortage.Full)
+        && leader.Configuration.Voters.Any(voter => !WasHeard(leader, voter, timeouts: 1)) && !CanCommit(leader);
 
     /// <summary>Whether a replica leads a group in which a present majority has space.</summary>
     public bool LeadsWithSpace(IReplica replica, bool hasOwnSpace) =>
@@ -141,27 +133,18 @@ internal sealed class VoterDisks(
         FollowLeaders();
         if (!account.IsAmple)
             CountUnreportedRounds();
-        CountStalls();
-        _roundsUntilHandOver = Math.Max(0, _roundsUntilHandOver - 1);
-        if (own.Shortage == DiskShortage.None)
-        {
-            _handOvers.Clear();
-            _terms.Clear();
-        }
-
-        var handsOver = _roundsUntilHandOver == 0 && own.Shortage >= DiskShortage.Recent;
         foreach (var (group, replica) in groups.OrderBy(each => each.Key))
         {
-            ForgetHandOversToSteadyLeader(group, replica.Raft);
             if (replica.IsStopped || replica.Raft.Role != Role.Leader)
                 continue;
             HelpFollowers(group, replica);
-            if (handsOver && FindSuccessor(group, replica.Raft) is { } successor)
-            {
-                _handOvers[(group, successor)] = HandOversTo(group, successor) + 1;
-                _roundsUntilHandOver = RoundsBetweenHandOvers;
-                _ = replica.TransferAsync(successor);
-            }
+            if (own.Shortage >= DiskShortage.Recent && IsMajority(replica.Raft, DoesBetter))
+                replica.Leadership.TryHandOver(HandOverCause.ShortDisk, DoesBetter);
+
+            // A leader with a full log takes no deletion either, so any log with room is better.
+            bool DoesBetter(NodeId voter) => HasAnswered(replica.Raft, voter) && IsPresent(replica.Raft, voter)
+                && (SurplusOf(replica.Raft, voter) > account.Balance.UnitBytes
+                    || (own.IsLogFull && ReportOf(voter)?.Log < LogShortage.Full));
         }
     }
 
@@ -194,21 +177,19 @@ internal sealed class VoterDisks(
     {
         if (IsMajority(leader, voter => IsPresent(leader, voter) && HasSpace(leader, voter) && IsLevel(leader, voter)))
             return null;
-        // Followers leave a leader only if it has entries that it cannot commit. A refusal would keep it in office.
-        if (MayBeCutOffFromSpace(leader))
-            return null;
+        var canCommit = CanCommit(leader);
+        var absence = canCommit ? TimeoutsOfAbsence : TimeoutsOfAbsenceInStall;
         var disks = leader.Configuration.Members
-            .ToDictionary(member => member.Id, each => DiskOf(leader, each.Id, awaitsStuck));
+            .ToDictionary(member => member.Id, each => DiskOf(leader, each.Id, absence, awaitsStuck));
         // More space would not help a group whose majority is down, so its clients must not be told to make some.
         if (!IsMajority(leader, voter => !ReferenceEquals(disks[voter], _lost)))
             return new DiskVerdict(nodeOf(shortest), DiskShortage.None, LackingBytes: 0, LogShortage.None);
         // Each entry needs the leader's own log, whichever majority stores it.
-        var ownLog = DiskOf(leader, leader.Id, awaitsStuck).Log;
+        var ownLog = DiskOf(leader, leader.Id, absence, awaitsStuck).Log;
         var log = (LogShortage)Math.Max(OfMajority(voter => (long)disks[voter].Log), (long)ownLog);
         // A voter that may soon come back still stores no refusal now.
         var canLogRefusal = log == LogShortage.None
             && IsMajority(leader, voter => IsPresent(leader, voter) && disks[voter].Log == LogShortage.None);
-        var canCommit = IsMajority(leader, voter => IsPresent(leader, voter) && disks[voter].Log != LogShortage.Full);
         return new DiskVerdict(
             nodeOf(shortest), (DiskShortage)OfMajority(voter => (long)disks[voter].Shortage),
             OfMajority(voter => disks[voter].LackingBytes), log, canLogRefusal, canCommit);
@@ -216,27 +197,19 @@ internal sealed class VoterDisks(
         long OfMajority(Func<NodeId, long> lackOf) => -leader.Configuration.Reached(voter => -lackOf(voter));
     }
 
-    /// <summary>
-    /// Whether a leader with space can commit nothing, while the other voters with space would be a majority. Perhaps
-    /// only this leader cannot reach them. If no other leader comes, they are down.
-    /// </summary>
-    private bool MayBeCutOffFromSpace(Raft leader) => HasSpace(leader, leader.Id)
-        && _stalls.GetValueOrDefault(leader).Rounds < RoundsToReplaceLeader
-        && IsMajority(leader, voter => voter != leader.Id && HasSpace(leader, voter))
-        && !IsMajority(leader, voter => IsPresent(leader, voter) && ReportOf(voter)?.Log != LogShortage.Full);
+    private bool CanCommit(Raft leader) =>
+        IsMajority(leader, voter => IsPresent(leader, voter) && ShortReportOf(leader, voter)?.Log != LogShortage.Full);
 
     /// <summary>
     /// The shortage of a voter, for a verdict. One that is silent may soon come back with space. After that, it is as
     /// good as a disk without any. One that is stuck goes on reporting, and writes wait for it if it has space.
     /// </summary>
-    private DiskReport DiskOf(Raft leader, NodeId voter, bool awaitsStuck) => ShortReportOf(leader, voter)
-        ?? (WasHeard(leader, voter, TimeoutsOfAbsence) && (awaitsStuck || !IsStuck(leader, voter)) ? _enough : _lost);
+    private DiskReport DiskOf(Raft leader, NodeId voter, int absence, bool awaitsStuck) => ShortReportOf(leader, voter)
+        ?? (WasHeard(leader, voter, absence) && (awaitsStuck || !IsStuck(leader, voter)) ? _enough : _lost);
 
     /// <summary>The report of any member, this one included; <see langword="null"/> without a shortage.</summary>
     private DiskReport? ShortReportOf(Raft raft, NodeId member) =>
         ShortageOf(raft, member) == DiskShortage.None ? null : member == raft.Id ? own.Report() : ReportOf(member);
-
-    private DiskReport? ReportOf(NodeId replica) => reports.Of(nodeOf(replica))?.Report;
 
     private DiskShortage ShortageOf(Raft raft, NodeId voter) =>
         voter == raft.Id ? own.Shortage : ReportOf(voter)?.Shortage ?? DiskShortage.None;
@@ -281,15 +254,6 @@ internal sealed class VoterDisks(
             .ToDictionary(each => each, each => _unreportedRounds.GetValueOrDefault(each) + 1);
     }
 
-    private void CountStalls()
-    {
-        var stalled = groups.Values.Select(replica => replica.Raft).Where(raft => raft.LastIndex > raft.CommitIndex);
-        _stalls = stalled.ToDictionary(raft => raft, raft => (raft.CommitIndex, RoundsOf(raft) + 1));
-
-        int RoundsOf(Raft raft) =>
-            _stalls.TryGetValue(raft, out var stall) && stall.Commit == raft.CommitIndex ? stall.Rounds : 0;
-    }
-
     /// <summary>Whether a surplus is left after the writes that were admitted since it was measured.</summary>
     private bool Covers(long surplusBytes, long countedBytes)
     {
@@ -309,48 +273,6 @@ internal sealed class VoterDisks(
             else if (!isReceiving && report.PausedGroups.Contains(group))
                 leader.Disk.OfferSnapshotInsteadOfEntries(follower, report.RoomBytes);
         }
-    }
-
-    /// <summary>A successor that applies too slowly is elected, too, but soon hands the leadership back.</summary>
-    private void ForgetHandOversToSteadyLeader(GroupId group, Raft raft)
-    {
-        if (HandOversTo(group, raft.Leader) == 0)
-            return;
-        var rounds = _terms.TryGetValue(group, out var last) && last.Term == raft.Term ? last.Rounds + 1 : 1;
-        _terms[group] = (raft.Term, rounds);
-        if (rounds >= RoundsToReplaceLeader)
-            _handOvers.Remove((group, raft.Leader));
-    }
-
-    private int HandOversTo(GroupId group, NodeId voter) => _handOvers.GetValueOrDefault((group, voter));
-
-    /// <summary>Finds the current voter with the most space, if the others can go on without this node.</summary>
-    /// <remarks>
-    /// One that reports nothing comes last. One that answers
-    /// late may be too far from the others to keep the leadership. Only this leader's links are known, so the voters
-    /// take turns if a successor is not elected, or does not stay.
-    /// </remarks>
-    private NodeId? FindSuccessor(GroupId group, Raft leader)
-    {
-        var leastBytes = account.Balance.UnitBytes;
-        var others = leader.Configuration.Voters
-            .Where(voter => HasAnswered(leader, voter) && IsPresent(leader, voter) && DoesBetter(voter))
-            .ToList();
-        return others.Count > 0 && IsMajority(leader, others.Contains) ? others.MaxBy(RankOf) : null;
-
-        (int, bool, bool, bool, long) RankOf(NodeId voter) => (
-            -HandOversTo(group, voter), IsCurrent(voter), ReportOf(voter) is not null, AnswersInTime(voter),
-            ReportOf(voter)?.SurplusBytes ?? 0);
-
-        // A leader with a full log takes no deletion either, so any log with room is better.
-        bool DoesBetter(NodeId voter) =>
-            SurplusOf(leader, voter) > leastBytes || (own.IsLogFull && ReportOf(voter)?.Log < LogShortage.Full);
-
-        bool IsCurrent(NodeId voter) =>
-            leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Current);
-
-        bool AnswersInTime(NodeId voter) =>
-            leader.Followers.Any(each => each.Id == voter && leader.AnswersInTime(each));
     }
 }
 

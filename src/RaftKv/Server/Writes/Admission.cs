@@ -10,18 +10,18 @@ internal readonly record struct Admission(KvCommand? Command)
     /// <summary>The answer that tells the client to retry.</summary>
     public KvReply? Busy { get; init; }
 
-    /// <summary>The member for which the alarm NOSPACE must enter the log before the command, if any.</summary>
-    public NodeId? NoSpaceOn { get; init; }
+    /// <summary>What is full, if the replicas may refuse the command for that.</summary>
+    public FullResource? Full { get; init; }
 
-    /// <summary>The node whose disk is the reason why the replicas will refuse the command, if any.</summary>
-    public NodeId? FullDiskOf { get; init; }
+    /// <summary>Whether the alarm NOSPACE must enter the log before the command.</summary>
+    public bool RaisesAlarm { get; init; }
 
-    /// <summary>The bytes that the write may add to a snapshot.</summary>
-    public long DiskBytes { get; init; }
-
-    /// <summary>The memory that the write may add to the store.</summary>
-    public long StoreBytes { get; init; }
+    /// <summary>What the write may add to the store.</summary>
+    public StoreSize Cost { get; init; }
 
     /// <summary>The memory of the values that its session may remember.</summary>
     public long ResultBytes { get; init; }
 }
+
+/// <summary>A resource of a node that lets a store grow no further.</summary>
+internal readonly record struct FullResource(KvResource Resource, NodeId Node);

@@ -4,19 +4,15 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Notices that a leader applies its committed entries too slowly, and hands the leadership to a voter that is faster.
-/// Raft cannot see this fault: the leader still sends heartbeats and commits, but no client gets an answer.
+/// Notices that a leader applies its committed entries more slowly than a voter. Raft cannot see this fault: the leader
+/// still sends heartbeats and commits, but no client gets an answer.
 /// </summary>
 /// <remarks>
 /// The monitor times one committed entry at a time. A voter is faster if the leader takes twice as long for that entry,
-/// so members that are equally slow keep their leader. The work for clients can also make each leader slow in its
-/// turn. So the pause between two hand-overs of one member doubles. The pause stays short while the member applies
-/// nothing at all, because any voter that applies is then a better leader.
+/// so members that are equally slow keep their leader.
 /// </remarks>
 internal sealed class ApplyLagMonitor
 {
-    private const int FirstPauseInTimeouts = 10;
-    private const int LongestPauseInTimeouts = 640;
     private const int StallInTimeouts = 2;
 
     private readonly IReplica _replica;
@@ -24,11 +20,7 @@ internal sealed class ApplyLagMonitor
     private readonly MemberChannels _channels;
     private readonly Func<bool> _beginsVersion;
     private readonly TimeSpan _limit;
-
-    /// <summary>The voters that have not taken over in time, perhaps because their disks hang.</summary>
-    private readonly HashSet<NodeId> _failedSuccessors = [];
     private Measurement? _measurement;
-    private (long Timestamp, TimeSpan Pause) _lastHandOver;
 
     // The last applied entry, and since when the next one has waited. It outlasts a term.
     private (LogIndex Applied, long Timestamp)? _progress;
@@ -81,7 +73,7 @@ internal sealed class ApplyLagMonitor
             _progress = (_replica.Applied, _time.GetTimestamp());
         _measurement = Current ?? new Measurement(Raft.Term, Raft.CommitIndex, _time.GetTimestamp());
         // No voter is asked meanwhile, so this time must not count as theirs.
-        if (IsPausing() || _beginsVersion())
+        if (_beginsVersion())
             _measurement.Race = null;
         else
             Compare(_measurement);
@@ -91,68 +83,34 @@ internal sealed class ApplyLagMonitor
     {
         var race = measurement.Race ??= new Race(measurement.Index, _time.GetTimestamp());
         var age = _time.GetElapsedTime(race.Timestamp);
-        if (race.Winner is var (successor, itsTime))
-        {
-            if (age >= 2 * itsTime)
-                HandOver(measurement, successor);
-        }
         // Each question opens a connection, so they get rarer while a long command runs on all members.
-        else if (age >= _limit / 2 && age >= 2 * race.AskedAtAge)
+        if (age >= _limit / 2 && age >= 2 * race.AskedAtAge)
         {
-            AskVoters(race);
             race.AskedAtAge = age;
+            foreach (var voter in Raft.Configuration.Members.Where(member => IsRunner(member, race)))
+                _replica.Background.Run(_ => AskAsync(voter, race));
         }
+
+        if (race.Times.Count == 0)
+            return;
+        var isStalled = _time.GetElapsedTime(_progress!.Value.Timestamp) >= StallInTimeouts * _limit;
+        var cause = isStalled ? HandOverCause.AppliesNothing : HandOverCause.AppliesSlowly;
+        if (_replica.Leadership.TryHandOver(cause, IsFaster) is not { } successor)
+            return;
+        measurement.Race = null;
+        _replica.Notices.AppliesSlowly(successor, measurement.Index, AgeOf(measurement));
+
+        bool IsFaster(NodeId voter) => race.Times.TryGetValue(voter, out var itsTime) && age >= 2 * itsTime;
     }
 
-    private bool IsOtherVoter(Member member) => member.Id != Raft.Id && member.Role == MemberRole.Voter;
-
-    private bool IsPausing() =>
-        _lastHandOver.Pause > TimeSpan.Zero && _time.GetElapsedTime(_lastHandOver.Timestamp) < PauseInForce();
-
-    private TimeSpan PauseInForce()
-    {
-        var stall = StallInTimeouts * _limit;
-        var isStalled = _progress is var (_, since) && _time.GetElapsedTime(since) >= stall;
-        return isStalled ? stall : _lastHandOver.Pause;
-    }
-
-    private void AskVoters(Race race)
-    {
-        var voters = Raft.Configuration.Members.Where(IsOtherVoter).ToList();
-        if (voters.TrueForAll(voter => _failedSuccessors.Contains(voter.Id)))
-            _failedSuccessors.Clear();
-        // The others get a head start of one question.
-        if (race.AskedAtAge == TimeSpan.Zero)
-            voters.RemoveAll(voter => _failedSuccessors.Contains(voter.Id));
-        foreach (var voter in voters)
-            _replica.Background.Run(_ => AskAsync(voter, race));
-    }
+    private bool IsRunner(Member member, Race race) =>
+        member.Id != Raft.Id && member.Role == MemberRole.Voter && !race.Times.ContainsKey(member.Id);
 
     private async Task AskAsync(Member voter, Race race)
     {
         var status = await _channels.AskStatusAsync(voter, Raft.Options.MemberCallTimeout);
         if (status is not null && status.Id == voter.Id && status.Applied >= race.Index)
-            race.Winner ??= (voter.Id, _time.GetElapsedTime(race.Timestamp));
-    }
-
-    private void HandOver(Measurement measurement, NodeId successor)
-    {
-        measurement.Race = null;
-        var longest = LongestPauseInTimeouts * _limit;
-        var isRepeated = _lastHandOver.Pause > TimeSpan.Zero
-            && _time.GetElapsedTime(_lastHandOver.Timestamp) < 2 * longest;
-        var pause = isRepeated ? 2 * _lastHandOver.Pause : FirstPauseInTimeouts * _limit;
-        _lastHandOver = (_time.GetTimestamp(), pause < longest ? pause : longest);
-        _replica.Notices.AppliesSlowly(successor, measurement.Index, AgeOf(measurement));
-        _replica.Background.Run(_ => TransferAsync(successor));
-    }
-
-    private async Task TransferAsync(NodeId successor)
-    {
-        if (await _replica.TransferAsync(successor) == TransferStatus.TimedOut)
-            _failedSuccessors.Add(successor);
-        else
-            _failedSuccessors.Clear();
+            race.Times.TryAdd(voter.Id, _time.GetElapsedTime(race.Timestamp));
     }
 
     /// <summary>An entry that the leader of a term had committed, but not applied, at a time.</summary>
@@ -167,7 +125,7 @@ internal sealed class ApplyLagMonitor
         /// <summary>The age of the race when the voters were last asked.</summary>
         public TimeSpan AskedAtAge { get; set; }
 
-        /// <summary>The first voter that has reported the entry as applied, and the age of the race then.</summary>
-        public (NodeId Voter, TimeSpan Age)? Winner { get; set; }
+        /// <summary>The age of the race at which each voter has reported the entry as applied.</summary>
+        public Dictionary<NodeId, TimeSpan> Times { get; } = [];
     }
 }

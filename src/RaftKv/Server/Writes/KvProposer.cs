@@ -33,16 +33,15 @@ internal sealed class KvProposer(
         var write = admission.Judge(command);
         if (write.Command is null)
             return write.Busy!;
-        if (write.NoSpaceOn is { } member)
+        if (write is { RaisesAlarm: true, Full.Node: var member })
             RaiseNoSpace(member);
 
         // The replica would refuse it, too, but only after each retry has been encoded.
-        if (room.WhyClosed is { } reason)
+        if (replica.WhyBusy is var (cause, text))
         {
             replica.Proposals.CountFailed();
-            return write.FullDiskOf is { } full
-                ? admission.RefuseAttempt(command.Request, full)
-                : refusals.Busy(RefusalCause.WriteQueue, reason);
+            var isForDisk = write.Full?.Resource == KvResource.Disk;
+            return isForDisk ? admission.RefuseAttempt(write) : refusals.Busy(cause, text);
         }
 
         var bytes = KvCommandCodec.Encode(write.Command);
@@ -59,10 +58,7 @@ internal sealed class KvProposer(
         var outcome = await replica.ProposeCheckedAsync(bytes, command.Trace);
         admission.Release(write);
         room.Release(lane, length);
-        // The replicas only know that the store is full.
-        if (write.FullDiskOf is { } node && outcome is { Status: ProposalStatus.Applied, Result.Refusal: { } refusal })
-            outcome = outcome with { Result = outcome.Result with { Refusal = refusal.ForDiskOf(node.Value) } };
-        return ReplyTo(command, outcome);
+        return ReplyTo(write, outcome);
     }
 
     /// <summary>Proposes an alarm as the leader, unless it is raised. All members must know alarms.</summary>
@@ -76,16 +72,16 @@ internal sealed class KvProposer(
     /// <summary>Proposes the alarm at once, so that it precedes the write which it must refuse.</summary>
     private void RaiseNoSpace(NodeId member) => _noSpaceAlarm.Start(_ => RaiseAsync(KvAlarmKind.NoSpace, member));
 
-    private KvReply ReplyTo(KvCommand command, in ProposalOutcome<KvResult> outcome)
+    private KvReply ReplyTo(in Admission write, in ProposalOutcome<KvResult> outcome)
     {
         if (outcome.Status == ProposalStatus.Busy)
-            refusals.Add(RefusalCause.WriteQueue);
+            refusals.Add(replica.WhyBusy?.Cause ?? RefusalCause.WriteQueue);
         if (outcome.Status != ProposalStatus.Applied)
             return outcome.ToReply(referral);
         if (outcome.Result.Status == default)
             throw new InvariantViolationException(
-                "every command has a result", $"{command.Operation} was applied without one");
-        var result = admission.Explain(command.Request, outcome.Result);
+                "every command has a result", $"{write.Command!.Operation} was applied without one");
+        var result = admission.Explain(write, outcome.Result);
         result = classRoom?.Explain(result) ?? result;
         warnings.WarnIfRefused(result);
         return new KvReply(result);

@@ -17,9 +17,6 @@ internal sealed class LogRoom(Replica<KvResult> replica, LinkWindow window)
     private readonly (int Entries, long Bytes)[] _lanes = new (int, long)[Enum.GetValues<WriteLane>().Length];
     private readonly long _mostBytes = MostBytesOf(replica.Raft.Options);
 
-    /// <inheritdoc cref="Replica{TResult}.WhyBusy"/>
-    public string? WhyClosed => replica.WhyBusy;
-
     public bool Fits(WriteLane lane, long bytes)
     {
         if (window.IsDraining)

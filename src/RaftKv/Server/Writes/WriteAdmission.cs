@@ -8,11 +8,11 @@ namespace RaftKv.Server;
 /// <summary>Decides on the leader whether the store has space for a write.</summary>
 /// <remarks>
 /// A shortage that passes by itself is local: the client gets Busy, and nothing enters the log. A full store is a final
-/// answer, so all replicas must agree on it. <see cref="SpaceGuard"/> puts that answer into the log.
+/// answer, so all replicas must agree on it. <see cref="GrowthCeiling"/> puts that answer into the log.
 /// </remarks>
 internal sealed class WriteAdmission(
-    Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, SpaceGuard space, DiskGuard disks,
-    RefusalCounts refusals, ShardAdmission shard)
+    Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, GrowthCeiling ceiling, DiskGuard disks,
+    RefusalCounts refusals)
 {
     private readonly ResultGuard _results = new(machine, memory);
 
@@ -23,83 +23,63 @@ internal sealed class WriteAdmission(
     public Admission Judge(KvCommand command)
     {
         var request = command.Request;
-        var storeBytes = memory.CostOf(request);
-        if (storeBytes > 0 && heap.FullVoterOf(raft) is { } full)
+        var cost = ceiling.CostOf(request);
+        if (cost.HeapBytes > 0 && heap.FullVoterOf(raft) is { } full)
             return Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
 
-        var diskBytes = space.CostOf(request);
-        if (disks.Judge(request, diskBytes) is var (answer, member))
+        if (disks.Judge(request, cost.QuotaBytes) is var (answer, member))
         {
-            return answer switch
-            {
-                DiskAnswer.Wait =>
-                    Busy(RefusalCause.FullDisk, $"the disk of {member.Name} is short of space; see its status"),
-                DiskAnswer.RefuseInLog => new(DiskRefusal.InPlaceOf(command)) { FullDiskOf = member },
-                DiskAnswer.RefuseAtOnce => new(null) { Busy = RefuseAttempt(request, member) },
-            };
+            if (answer == DiskAnswer.Wait)
+                return Busy(RefusalCause.FullDisk, $"the disk of {member.Name} is short of space; see its status");
+            var refused = new Admission(RefusedWrite.InPlaceOf(command)) { Full = new(KvResource.Disk, member) };
+            return answer == DiskAnswer.RefuseInLog ? refused : new(null) { Busy = RefuseAttempt(refused) };
         }
 
         var resultBytes = request.IsReadOnly ? 0 : _results.CostOf(request);
         if (_results.MustWait(command, resultBytes))
-            return Busy(RefusalCause.WriteQueue, "the results of earlier writes fill the memory");
+            return Busy(RefusalCause.FullStore, "the results of earlier writes fill the memory");
 
-        command = SpaceGuard.WithoutNeedlessQuota(command);
-        var admitted = new Admission(command)
+        var write = new Admission(GrowthCeiling.WithoutNeedlessQuota(command))
         {
-            StoreBytes = storeBytes,
+            Cost = cost,
             ResultBytes = resultBytes,
-            DiskBytes = diskBytes,
         };
         // While an alarm is raised, the replicas refuse every write by themselves.
         if (machine.Alarms.Raised.Count > 0)
-            return admitted;
-        if (space.ExceedsQuota(request))
-            return space.RefuseForQuota(admitted);
-
-        // A full store still accepts what adds nothing, such as a deletion.
-        if (storeBytes == 0)
-            return admitted;
-        if (shard.Judge(admitted) is { } verdict)
-            return verdict;
-        var freeBytes = memory.FreeBytes;
-        if (freeBytes > 0)
-            space.NoteFreeMemory();
-        if (storeBytes > freeBytes)
-            return space.RefuseForMemory(admitted);
-        if (storeBytes + memory.PendingBytes > freeBytes)
-            return Busy(RefusalCause.WriteQueue, "the writes in progress may fill the memory");
-        return admitted;
+            return write;
+        return ceiling.Judge(write) ?? Busy(RefusalCause.FullStore, "the writes in progress may fill the store");
     }
 
     /// <summary>Counts a write from its proposal on, so that later writes do not get the same memory.</summary>
     public void Reserve(in Admission write)
     {
-        memory.PendingBytes += write.StoreBytes;
+        ceiling.Reserve(write.Cost);
         _results.PendingBytes += write.ResultBytes;
-        disks.Reserve(write.DiskBytes);
-        shard.Reserve(write);
+        disks.Reserve(write.Cost.QuotaBytes);
     }
 
     /// <summary>Ends the reservation of a write that has its outcome.</summary>
     public void Release(in Admission write)
     {
-        memory.PendingBytes -= write.StoreBytes;
+        ceiling.Release(write.Cost);
         _results.PendingBytes -= write.ResultBytes;
-        disks.Release(write.DiskBytes);
-        shard.Release(write);
+        disks.Release(write.Cost.QuotaBytes);
         if (memory.PendingBytes < 0 || _results.PendingBytes < 0)
             throw new InvariantViolationException(
                 "a reservation is released once", $"{memory.PendingBytes} and {_results.PendingBytes} bytes are left");
     }
 
-    /// <inheritdoc cref="ShardAdmission.Explain"/>
-    public KvResult Explain(KvRequest request, in KvResult result) => shard.Explain(request, result);
+    /// <inheritdoc cref="GrowthCeiling.Explain"/>
+    public KvResult Explain(in Admission write, in KvResult result) => ceiling.Explain(write, result);
 
-    /// <summary>Refuses one attempt of a write for a full disk, when the log has no room for the refusal.</summary>
-    public KvReply RefuseAttempt(KvRequest request, NodeId member)
+    /// <summary>
+    /// Refuses one attempt of a write for a full disk, when the log has no room for the refusal. The answer is Busy,
+    /// because an earlier attempt may still be applied.
+    /// </summary>
+    public KvReply RefuseAttempt(in Admission write)
     {
         refusals.Add(RefusalCause.FullDisk);
-        return new KvReply(Explain(request, DiskRefusal.OfOneAttempt(member)));
+        return new KvReply(Explain(write, new KvResult(KvStatus.Busy) { Refusal = KvRefusal.OutOfSpace }));
     }
 
     private Admission Busy(RefusalCause cause, string detail) => new(null) { Busy = refusals.Busy(cause, detail) };

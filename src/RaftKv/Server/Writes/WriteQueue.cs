@@ -168,7 +168,7 @@ internal sealed class WriteQueue
             }
 
             // A full disk may last, so those writes must get their answer.
-            var isClosed = _room.WhyClosed is not null && !_replica.Disk.IsLogFull;
+            var isClosed = _replica.WhyBusy is not null && !_replica.Disk.IsLogFull;
             if (leads && (isClosed || !_room.Fits(write.Lane, write.Bytes)))
                 return;
             if (leads && bytesLeft < 0)

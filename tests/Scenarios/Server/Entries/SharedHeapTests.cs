@@ -38,12 +38,12 @@ public sealed class SharedHeapTests
     });
 
     [Fact]
-    public void Two_classes_each_get_what_one_gets_alone() => Rig.Run(async rig =>
+    public void Two_classes_leave_room_to_load_both_snapshots() => Rig.Run(async rig =>
     {
-        var first = await FillAsync(await StartAsync(rig, Entry.ClassHost));
-        var second = await FillAsync(await StartAsync(rig, Entry.ClassHost));
+        await FillAsync(await StartAsync(rig, Entry.ClassHost));
+        await FillAsync(await StartAsync(rig, Entry.ClassHost));
 
-        Assert.InRange(second, first * 7 / 8, first * 9 / 8);
+        Assert.InRange(UsedPercent, 48, 57);
     });
 
     [Fact]

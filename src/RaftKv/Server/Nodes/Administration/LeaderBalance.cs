@@ -7,15 +7,9 @@ namespace RaftKv.Server;
 /// node, it hands them over, one at a time. It looks again after ten election timeouts. No group goes to a replica
 /// with a lower election priority.
 /// </summary>
-/// <remarks>
-/// A successor may reach the leader but no majority. Then each hand-over costs the group an election, and the
-/// leadership comes back. So the wait doubles when the same hand-over is needed again and again.
-/// </remarks>
 internal sealed class LeaderBalance : IDisposable
 {
     private const int IntervalInElectionTimeouts = 10;
-    private const int TriesWithoutBackoff = 2;
-    private const int DoublingsMost = 6;
     private const int PollsInElectionTimeout = 10;
 
     private readonly IReadOnlyDictionary<GroupId, IReplica> _groups;
@@ -27,8 +21,6 @@ internal sealed class LeaderBalance : IDisposable
 
     // The successors whose priority was too low when they were asked last.
     private readonly HashSet<(GroupId Group, NodeId Successor)> _unwanted = [];
-    private (GroupId Group, NodeId Successor)? _last;
-    private int _tries;
     private bool _isDisposed;
 
     public LeaderBalance(
@@ -42,9 +34,6 @@ internal sealed class LeaderBalance : IDisposable
         _interval = IntervalInElectionTimeouts * groups.Values.Max(replica => replica.ElectionTimeout);
         _timer = time.CreateTimer(_ => OnTimer(), null, _interval, Timeout.InfiniteTimeSpan);
     }
-
-    /// <summary>Says whether a replica's node would hand a leadership back, because its disk is full.</summary>
-    public Func<NodeId, bool> LacksDiskSpace { get; init; } = static _ => false;
 
     /// <summary>The most groups that a node may lead if it shall get another one from this node.</summary>
     private int MostOfSuccessor => _groups.Values.Count(replica => replica.Raft.Role == Role.Leader) - 2;
@@ -60,16 +49,12 @@ internal sealed class LeaderBalance : IDisposable
     private async void OnTimer()
     {
         var next = await ChooseAsync();
-        _tries = next is not null && (next.Group, next.Successor) == _last ? _tries + 1 : 1;
-        _last = next is null ? null : (next.Group, next.Successor);
         // A successor may hand a group back at once, so each group moves at most once in a round.
         var moved = new HashSet<GroupId>();
         while (next is not null && moved.Add(next.Group) && await TryAsync(next))
             next = await ChooseAsync();
-        if (_isDisposed)
-            return;
-        var doublings = Math.Clamp(_tries - TriesWithoutBackoff, 0, DoublingsMost);
-        _timer.Change(_interval * (1 << doublings), Timeout.InfiniteTimeSpan);
+        if (!_isDisposed)
+            _timer.Change(_interval, Timeout.InfiniteTimeSpan);
     }
 
     /// <summary>
@@ -113,22 +98,11 @@ internal sealed class LeaderBalance : IDisposable
 
     private bool MayLeadTooFew(NodeId node) => SharedGroupsLedBy(node) <= MostOfSuccessor;
 
-    private IEnumerable<HandOver> Possible()
-    {
-        var possible =
-            from entry in _groups.OrderBy(entry => entry.Key)
-            let raft = entry.Value.Raft
-            where raft.Role == Role.Leader && !entry.Value.IsStopped && !entry.Value.KeepsEntriesForFollower
-            from follower in raft.Followers
-            where CanTakeOverAtOnce(follower, raft) && !LacksDiskSpace(follower.Id)
-            select new HandOver(entry.Key, entry.Value, follower.Id, _nodeOf(follower.Id));
-        return possible;
-    }
-
-    /// <summary>A successor that is slow to take over would stop the group for as long.</summary>
-    private static bool CanTakeOverAtOnce(Progress follower, Raft leader) => leader.Configuration.IsVoter(follower.Id)
-        && follower.Condition == NoticeKind.FollowerReplicates && follower.Match >= leader.CommitIndex
-        && leader.ConditionOf(follower) == MemberCondition.Current;
+    private IEnumerable<HandOver> Possible() =>
+        from entry in _groups.OrderBy(entry => entry.Key)
+        from follower in entry.Value.Leadership.Candidates(HandOverCause.Imbalance)
+        where follower.Condition == NoticeKind.FollowerReplicates && !entry.Value.KeepsEntriesForFollower
+        select new HandOver(entry.Key, entry.Value, follower.Id, _nodeOf(follower.Id));
 
     private int SharedGroupsLedBy(NodeId node) => _groups.Values.Count(replica => _nodeOf(replica.Raft.Leader) == node);
 
@@ -143,7 +117,8 @@ internal sealed class LeaderBalance : IDisposable
     private async Task<bool> TryAsync(HandOver handOver)
     {
         var replica = handOver.Replica;
-        if (await replica.TransferAsync(handOver.Successor) != TransferStatus.Done)
+        if (replica.Leadership.TryHandOver(HandOverCause.Imbalance, voter => voter == handOver.Successor) is null
+            || await replica.Leadership.LastTransfer != TransferStatus.Done)
             return false;
         for (var poll = 0; poll < PollsInElectionTimeout && !replica.IsStopped; poll++)
         {
