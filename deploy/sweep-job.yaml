@@ -26,9 +26,11 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      securityContext: { runAsNonRoot: true, runAsUser: 1654, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: sweep
           image: REGISTRY/raftkv-sim
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           # The cluster gives each pod its own JOB_COMPLETION_INDEX, from 0 to 19.
           args: [sweep, --seeds, 1..1000000, --shard, $(JOB_COMPLETION_INDEX)/20, --reports, "0", --json]
           resources:

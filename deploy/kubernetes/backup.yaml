@@ -17,13 +17,17 @@ spec:
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
+      # Otherwise a pod that stays Pending would block all later backups.
+      activeDeadlineSeconds: 21600
       template:
         spec:
           restartPolicy: OnFailure
-          securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+          securityContext:
+            { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
           containers:
             - name: backup
               image: raftkv
+              securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
               args: [snapshot, save, /backup, --keep, "14"]
               env:
                 - { name: RAFTKV_ENDPOINTS, value: "raftkv-1.raftkv:7001,raftkv-2.raftkv:7001,raftkv-3.raftkv:7001" }

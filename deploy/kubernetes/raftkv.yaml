@@ -66,7 +66,8 @@ spec:
       terminationGracePeriodSeconds: 30
       # Otherwise a service named raftkv-... would add variables that look like options of a node.
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      securityContext:
+        { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
       # A .NET program that crashes as process 1 can hang instead of ending.
       shareProcessNamespace: true
       # A machine with two voters would take the majority with it. Remove this only for a trial.
@@ -78,6 +79,7 @@ spec:
       containers:
         - name: raftkv
           image: raftkv
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           command:
             - sh
             - -ec

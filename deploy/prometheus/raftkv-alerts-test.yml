@@ -23,6 +23,23 @@ tests:
           - exp_labels: { severity: critical, job: raftkv }
             exp_annotations: { summary: "If one more node fails, nobody can read or write" }
 
+  - name: service discovery drops one of three pods, and later all
+    interval: 1m
+    input_series:
+      - { series: 'up{job="raftkv",instance="a"}', values: "1x30 stale" }
+      - { series: 'up{job="raftkv",instance="b"}', values: "1x30 stale" }
+      - { series: 'up{job="raftkv",instance="c"}', values: "1x10 stale" }
+      - { series: 'raftkv_voters{job="raftkv",instance="a"}', values: "3x30 stale" }
+      - { series: 'etcd_server_is_learner{job="raftkv",instance="a"}', values: "0x30 stale" }
+    alert_rule_test:
+      - { eval_time: 10m, alertname: RaftKvNodesMissing }
+      - eval_time: 20m
+        alertname: RaftKvNodesMissing
+        exp_alerts: &missing
+          - exp_labels: { severity: critical, job: raftkv }
+            exp_annotations: { summary: "Prometheus has fewer targets than the cluster has voters" }
+      - { eval_time: 50m, alertname: RaftKvNodesMissing, exp_alerts: *missing }
+
   - name: three of four nodes are the smallest majority
     interval: 1m
     input_series:
@@ -116,17 +133,17 @@ tests:
           - exp_labels: { severity: critical, job: raftkv, instance: a }
             exp_annotations: { summary: "a knows no leader" }
 
-  - name: a certificate expires in 30 days and 10 minutes, and is renewed
+  - name: a certificate is due in 10 minutes, and is renewed
     interval: 1m
     input_series:
-      - { series: 'raftkv_certificate_expiry_timestamp_seconds{job="raftkv",instance="a"}', values: "2592600x20 31536000x10" }
+      - { series: 'raftkv_certificate_renewal_timestamp_seconds{job="raftkv",instance="a"}', values: "600x20 31536000x10" }
     alert_rule_test:
       - { eval_time: 9m, alertname: RaftKvCertificateExpires }
       - eval_time: 11m
         alertname: RaftKvCertificateExpires
         exp_alerts:
           - exp_labels: { severity: warning, job: raftkv, instance: a }
-            exp_annotations: { summary: "A certificate that a needs expires within 30 days, or has expired" }
+            exp_annotations: { summary: "A certificate that a needs expires soon, or has expired" }
       - { eval_time: 25m, alertname: RaftKvCertificateExpires }
 
   - name: a node lags behind the others

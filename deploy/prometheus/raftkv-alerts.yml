@@ -10,6 +10,21 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} does not answer"
 
+      - alert: RaftKvNodesMissing
+        # Service discovery drops the target of a pod that is gone, so no node seems to be down.
+        expr: >-
+          count by (job, cluster) (
+            up{job="raftkv"}
+            unless on (job, cluster, instance) last_over_time(etcd_server_is_learner{job="raftkv"}[1d]) == 1)
+          < max by (job, cluster) (raftkv_voters{job="raftkv"} and etcd_server_is_learner{job="raftkv"} == 0)
+          or group by (job, cluster) (last_over_time(up{job="raftkv"}[1d]))
+          unless group by (job, cluster) (up{job="raftkv"})
+          or absent(last_over_time(up{job="raftkv"}[1d]))
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus has fewer targets than the cluster has voters"
+
       - alert: RaftKvMajorityInDanger
         # A majority of n voters is floor(n / 2) + 1. Learners do not count, whether they are up or down.
         # A stuck node counts as down.
@@ -162,10 +177,10 @@ groups:
           summary: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of its file handles open"
 
       - alert: RaftKvCertificateExpires
-        expr: raftkv_certificate_expiry_timestamp_seconds{job="raftkv"} - time() < 30 * 86400
+        expr: raftkv_certificate_renewal_timestamp_seconds{job="raftkv"} < time()
         labels: { severity: warning }
         annotations:
-          summary: "A certificate that {{ $labels.instance }} needs expires within 30 days, or has expired"
+          summary: "A certificate that {{ $labels.instance }} needs expires soon, or has expired"
 
       - alert: RaftKvNoBackup
         expr: >-

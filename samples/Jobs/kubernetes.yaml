@@ -66,7 +66,8 @@ spec:
       labels: { app: jobs }
     spec:
       enableServiceLinks: false
-      securityContext: { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654 }
+      securityContext:
+        { runAsNonRoot: true, runAsUser: 1654, fsGroup: 1654, seccompProfile: { type: RuntimeDefault } }
       # A .NET program that crashes as process 1 can hang instead of ending.
       shareProcessNamespace: true
       # A machine with two voters would take the majority with it. Remove this only for a trial.
@@ -78,6 +79,7 @@ spec:
       containers:
         - name: jobs
           image: jobs
+          securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: [ALL] } }
           env:
             - name: Jobs__Id
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['apps.kubernetes.io/pod-index']" } }

@@ -1,10 +1,11 @@
 using Medallion.Threading;
 using RaftKv.Client;
+using RaftKv.KeyValue;
 
 namespace RaftKv.DistributedLock;
 
 /// <summary>A lock in a RaftKv store.</summary>
-internal sealed class RaftKvLock(Clerk clerk, string name, string key, TimeSpan? time) : IDistributedLock
+internal sealed class RaftKvLock(Clerk clerk, string name, KvKey key, TimeSpan? time) : IDistributedLock
 {
     private static readonly TimeSpan _longestWait = TimeSpan.FromMilliseconds(int.MaxValue);
 

@@ -1,5 +1,6 @@
 using Medallion.Threading;
 using RaftKv.Client;
+using RaftKv.KeyValue;
 
 namespace RaftKv.DistributedLock;
 
@@ -13,14 +14,14 @@ namespace RaftKv.DistributedLock;
 public sealed class RaftKvLockProvider(Clerk clerk, string prefix = "locks/", TimeSpan? time = null)
     : IDistributedLockProvider
 {
+    /// <summary>The lease of an owner adds 17 bytes. Never change this: two releases would each give the lock.</summary>
+    private const int LongestKey = 1024 - 17;
+
     /// <summary>Creates a lock. This asks no server.</summary>
-    /// <param name="name">
-    /// The name. With the prefix and up to 17 more bytes, it must fit into a key (1 KiB unless the servers say
-    /// otherwise).
-    /// </param>
+    /// <param name="name">Any name. If it does not fit into a key of 1 KiB, the key has its hash.</param>
     public IDistributedLock CreateLock(string name)
     {
         ArgumentNullException.ThrowIfNull(name);
-        return new RaftKvLock(clerk, name, prefix + name, time);
+        return new RaftKvLock(clerk, name, KvKey.OfName(prefix, name, LongestKey), time);
     }
 }

@@ -18,6 +18,9 @@ internal sealed record EtcdLimits
     /// <summary>How long a token outlives its login and its last use.</summary>
     public TimeSpan TokenTtl { get; init; } = TimeSpan.FromHours(1);
 
+    /// <summary>Whether a token ends <see cref="TokenTtl"/> after its login, however it is used.</summary>
+    public bool TokensHaveFixedLife { get; init; }
+
     /// <summary>The longest request, and the size of a fragment of a watch.</summary>
     public int MaxRequestBytes { get; init; } = 3 * 512 * 1024;
 

@@ -51,6 +51,7 @@ internal sealed class EtcdServices : IDisposable
         _events = new ExitQueue(MemoryUse.Events, memory, platform, node.Rpc.StallTimeout, limits);
         _others = new OtherMembers(_store, url);
         _rules = server.GuardNode();
+        server.Node.Callers.MatchesPassword = hasher.MatchesAsync;
         _users = new UserDirectory(_rules, _store, _others);
         _memberRules = new MemberRules(_store, _rules);
         var access = new CallAccess(_store, _rules);

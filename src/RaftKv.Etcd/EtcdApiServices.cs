@@ -1,5 +1,6 @@
 using System.Net;
 using Microsoft.Extensions.DependencyInjection;
+using RaftKv.Rpc;
 using RaftKv.Startup;
 
 namespace RaftKv.Etcd;
@@ -11,7 +12,7 @@ public static class EtcdApiServices
     /// Lets the server of <c>AddRaftKvServer</c> serve etcd's API on a port of its own. Unless the options have their
     /// own <see cref="EtcdOptions.Tls"/>, that port uses the node's certificates.
     /// </summary>
-    /// <remarks>The start fails if other machines could reach the port without TLS or <c>AllowPlaintext</c>.</remarks>
+    /// <remarks>An address for other machines needs client certificates, or <c>AllowPlaintext</c>.</remarks>
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     /// <exception cref="InvalidOperationException">The program has no such server, or it has the API.</exception>
     public static IServiceCollection AddEtcdApi(this IServiceCollection services, EtcdOptions options)
@@ -27,11 +28,9 @@ public static class EtcdApiServices
 
     private static HostedEtcdApi Create(EtcdOptions options, HostedStore store)
     {
-        var isPlaintext = options.Tls is null && !store.UsesTls;
-        if (isPlaintext && !store.AllowsPlaintext && !IPAddress.IsLoopback(options.EndPoint.Address))
-            throw new ArgumentException(
-                $"Other machines can reach {options.EndPoint}, and without TLS everybody there could read and change "
-                + "everything. Give CaFile, CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
-        return new HostedEtcdApi(options, store);
+        var problem = options.Tls is not null ? options.OpenPortProblem(store.AllowsPlaintext) : OpenPort.Problem(
+            options.EndPoint, IPAddress.IsLoopback(options.EndPoint.Address), store.ChecksClients,
+            store.AllowsPlaintext);
+        return problem is null ? new HostedEtcdApi(options, store) : throw new ArgumentException(problem);
     }
 }

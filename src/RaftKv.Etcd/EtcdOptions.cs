@@ -91,6 +91,15 @@ public sealed record EtcdOptions
     /// <summary>See <see cref="EtcdLimits.TokenTtl"/>; zero: its default.</summary>
     internal TimeSpan TokenTtl { get; init; }
 
+    /// <summary>See <see cref="EtcdLimits.TokensHaveFixedLife"/>.</summary>
+    internal bool TokensHaveFixedLife { get; init; }
+
+    /// <summary>The work for the hashes of new passwords, as a cost of bcrypt.</summary>
+    internal int PasswordCost { get; init; } = PasswordHasher.LeastCost;
+
+    /// <summary>Whether the port serves calls in JSON, too.</summary>
+    internal bool ServesJson { get; init; } = true;
+
     /// <summary>See <see cref="EtcdLimits.ProgressInterval"/>; zero: its default.</summary>
     internal TimeSpan ProgressInterval { get; init; }
 
@@ -117,9 +126,18 @@ public sealed record EtcdOptions
         MaxRangeMemoryBytes = MaxRangeMemoryBytes,
         CertificatesLogIn = CertificatesLogIn,
         HasEtcdFlags = HasEtcdFlags,
+        TokensHaveFixedLife = TokensHaveFixedLife,
         TokenTtl = TokenTtl > TimeSpan.Zero ? TokenTtl : EtcdLimits.Default.TokenTtl,
         ProgressInterval = ProgressInterval > TimeSpan.Zero ? ProgressInterval : EtcdLimits.Default.ProgressInterval,
     };
+
+    /// <summary>Why the port must not open with its own <see cref="Tls"/>; <see langword="null"/> if it may.</summary>
+    /// <param name="isWaived">The setting <c>AllowPlaintext</c>.</param>
+    internal string? OpenPortProblem(bool isWaived) => isWaived || IPAddress.IsLoopback(EndPoint.Address)
+        ? null
+        : Rpc.OpenPort.Problem(
+            EndPoint, isLoopback: false, checksClients: Tls?.Invoke().ClientCertificateRequired == true, isWaived,
+            "Give EtcdOptions.Tls with ClientCertificateRequired");
 
     /// <summary>The connections of the etcd port that leave enough of these handles for the node's own port.</summary>
     internal static int ConnectionsWithin(int handles)

@@ -1,11 +1,9 @@
-using System.Net.Security;
 using System.Text.Json.Nodes;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Hosting.Server;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using RaftKv.Etcd.Calls;
@@ -44,16 +42,19 @@ public sealed class EtcdServer : IDisposable
     /// <param name="node">The options of that server.</param>
     /// <param name="platform">The node's platform.</param>
     /// <param name="options">The options of the API.</param>
-    /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
+    /// <exception cref="ArgumentException">An option is out of range, or would leave the port open to all.</exception>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public static async Task<EtcdServer> StartAsync(
         KvServer server, KvServerOptions node, NodePlatform platform, EtcdOptions options)
     {
         options.Validate();
+        if (options.OpenPortProblem(platform.AllowsPlaintext()) is { } open)
+            throw new ArgumentException(open);
         options = options.FitTo(platform.HandlesForClients);
         var log = platform.Logging.CreateLogger("RaftKv.Etcd");
         var limits = options.Limits.AllowingFor(node.Replica.Raft.ElectionTimeout);
-        var services = new EtcdServices(server, node, platform, limits, new PasswordHasher(), options.Url);
+        var hasher = new PasswordHasher(options.PasswordCost);
+        var services = new EtcdServices(server, node, platform, limits, hasher, options.Url);
         services.Removed += options.Removed;
         var probe = new HealthProbe(platform.Loop, TimeProvider.System)
         {
@@ -72,6 +73,7 @@ public sealed class EtcdServer : IDisposable
             services, platform.Loop, health.Check, pages, options.MaxRequestBytes, log)
         {
             Connections = limit,
+            ServesJson = options.ServesJson,
             Metrics = meter is null ? null : new CallMetrics(meter, [.. services.Methods, health.Check]),
         };
         var blocks = new BlockPool();
@@ -79,7 +81,7 @@ public sealed class EtcdServer : IDisposable
         // The timers of the platform belong to the loop, and connections run on the thread pool.
         var time = TimeProvider.System;
         var uploads = new Uploads(services.Memory, node.Rpc.StallTimeout, time);
-        var host = CreateHost(options, limit, serve => context =>
+        var host = CreateHost(options, limit, new TlsPort(log, time), serve => context =>
             new PortConnection(context, services.Memory, services.Refusals, uploads, node.Rpc.StallTimeout, time)
                 .RunAsync(serve, blocks, streams));
         var etcd = new EtcdServer(host, services, platform.Loop)
@@ -104,14 +106,6 @@ public sealed class EtcdServer : IDisposable
 
         foreach (var (endPoint, _) in options.Listeners)
             EtcdLog.Serving(log, endPoint);
-        // With etcd's flags, the operator has chosen the scheme of each URL.
-        if (platform.UsesTls && options is { Tls: null, HasEtcdFlags: false })
-        {
-            var warning = $"this node uses TLS, but its etcd port {options.EndPoint} does not. Whoever reaches that "
-                + "port needs no certificate, and passwords travel in plaintext. Set EtcdOptions.Tls";
-            EtcdLog.Plaintext(log, warning);
-            server.Node.Health.AddWarning(() => warning);
-        }
 
         return etcd;
     }
@@ -154,7 +148,7 @@ public sealed class EtcdServer : IDisposable
     /// Creates Kestrel. Its host is never started, so it adds no configuration, signal handlers or log lines.
     /// </summary>
     private static WebApplication CreateHost(
-        EtcdOptions options, ConnectionLimit limit, Func<ConnectionDelegate, ConnectionDelegate> track)
+        EtcdOptions options, ConnectionLimit limit, TlsPort secure, Func<ConnectionDelegate, ConnectionDelegate> track)
     {
         var builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
         builder.WebHost.UseKestrelCore().UseKestrelHttpsConfiguration().ConfigureKestrel(kestrel =>
@@ -174,13 +168,13 @@ public sealed class EtcdServer : IDisposable
             limits.MinRequestBodyDataRate = null;
             limits.MinResponseDataRate = null;
             foreach (var (endPoint, usesTls) in options.Listeners)
-                kestrel.Listen(endPoint, listen => Configure(listen, usesTls ? options.Tls : null).Use(track));
+                kestrel.Listen(endPoint, listen => Configure(listen, usesTls).Use(track));
             foreach (var (endPoint, usesTls) in options.MetricsListeners)
             {
                 kestrel.Listen(endPoint, listen =>
                 {
                     MetricsListener.Mark(listen);
-                    Configure(listen, usesTls ? options.Tls : null).Use(track);
+                    Configure(listen, usesTls).Use(track);
                 });
             }
         });
@@ -188,15 +182,15 @@ public sealed class EtcdServer : IDisposable
         builder.Services.AddSingleton<IConnectionListenerFactory>(
             new AdmittingTransport(limit.Admit, options.SocketMode));
         return builder.Build();
-    }
 
-    private static ListenOptions Configure(ListenOptions listen, Func<SslServerAuthenticationOptions>? tls)
-    {
-        listen.Protocols = HttpProtocols.Http1AndHttp2;
-        if (tls is not null)
-            listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = _ => ValueTask.FromResult(tls()) });
-        else
-            listen.RecognizeHttp2();
-        return listen;
+        ListenOptions Configure(ListenOptions listen, bool usesTls)
+        {
+            listen.Protocols = HttpProtocols.Http1AndHttp2;
+            if (usesTls && options.Tls is { } tls)
+                secure.AddTo(listen, tls);
+            else
+                listen.RecognizeHttp2();
+            return listen;
+        }
     }
 }

@@ -10,8 +10,8 @@ public static class EtcdUsers
 {
     /// <summary>
     /// Applies the users and roles of a store to all clients of its node, instead of <see cref="RaftNode.Access"/>.
-    /// The name in a client's certificate is its user, so this has an effect on encrypted connections only. Call it on
-    /// the node's loop. The users of group 0 apply without this call, and so do those of each store to its own clients.
+    /// The name in a client's certificate is its user. Call it on the node's loop. The users of group 0 apply without
+    /// this call, and so do those of each store to its own clients.
     /// </summary>
     public static void Apply(KvServer server, NodePlatform platform)
     {

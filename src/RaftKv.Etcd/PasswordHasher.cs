@@ -11,16 +11,17 @@ namespace RaftKv.Etcd;
 /// Hashes passwords slowly, so that a stolen hash cannot be tried with many passwords. <c>etcdctl</c> logs in for each
 /// command, so this process remembers the passwords that it has seen, as hashes with a key that only it knows.
 /// </summary>
-internal sealed class PasswordHasher : IPasswordHasher
+/// <param name="cost">The cost of bcrypt. Each step above the least one also doubles the work of PBKDF2.</param>
+internal sealed class PasswordHasher(int cost = PasswordHasher.LeastCost) : IPasswordHasher
 {
+    /// <summary>etcd's default.</summary>
+    public const int LeastCost = 10;
+
     private const int SaltBytes = 16;
     private const int HashBytes = 32;
 
     /// <summary>As in ASP.NET Core Identity. It can grow, because each hash has its own.</summary>
-    private const int Iterations = 100_000;
-
-    /// <summary>etcd's default.</summary>
-    private const int BcryptCost = 10;
+    private const int LeastIterations = 100_000;
 
     /// <summary>The most passwords to remember.</summary>
     private const int MaxSeen = 10_000;
@@ -33,11 +34,13 @@ internal sealed class PasswordHasher : IPasswordHasher
 
     // One at a time: clients that try passwords must not take the processor from the node.
     private static readonly SemaphoreSlim _turn = new(1);
-    private static readonly Password _nobody = new()
+    private readonly Password _nobody = new()
     {
         Salt = ByteString.CopyFrom(new byte[SaltBytes]),
-        Iterations = Iterations,
+        Iterations = LeastIterations << (cost - LeastCost),
     };
+
+    private int Iterations => _nobody.Iterations;
 
     public async Task<Password> HashAsync(string password, CancellationToken cancellationToken)
     {
@@ -59,7 +62,7 @@ internal sealed class PasswordHasher : IPasswordHasher
     {
         var hash = "";
         await InTurnAsync(
-            () => Task.Run(() => hash = BCrypt.Net.BCrypt.HashPassword(password, BcryptCost), cancellationToken),
+            () => Task.Run(() => hash = BCrypt.Net.BCrypt.HashPassword(password, cost), cancellationToken),
             cancellationToken);
         return ByteString.CopyFromUtf8(hash);
     }

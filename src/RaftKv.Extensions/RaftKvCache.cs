@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Security.Cryptography;
 using Microsoft.Extensions.Caching.Distributed;
 using RaftKv.Client;
 using RaftKv.KeyValue;
@@ -38,7 +37,14 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         return entry.Value[HeaderBytes..].ToArray();
     }
 
-    public Task RefreshAsync(string key, CancellationToken token = default) => GetAsync(key, token);
+    /// <remarks>It reads no value. So an entry beyond its absolute expiration keeps its lease, but stays hidden.</remarks>
+    public async Task RefreshAsync(string key, CancellationToken token = default)
+    {
+        var range = KvScan.Of(KeyOf(key)) with { KeysOnly = true };
+        var found = await ExecuteAsync(KvRequest.Scan(range), token).OnLoopOrPool();
+        if (EntryOf(found) is { } entry && long.IsOddInteger(entry.Lease))
+            await WaitAsync(WriteAsync(KvRequest.RenewLease(entry.Lease), token), token).OnLoopOrPool();
+    }
 
     public async Task SetAsync(
         string key, byte[] value, DistributedCacheEntryOptions options, CancellationToken token = default)
@@ -182,19 +188,14 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
     private KvKey KeyOf(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        KvKey whole = prefix + key;
-        if (whole.Length <= _longestKey)
-            return whole;
-        // No text has the byte 0xFF, so no other key is equal to this one.
-        KvKey start = prefix;
-        return new KvKey([.. start.Bytes.Span, 0xFF, .. SHA256.HashData(whole.Bytes.Span)]);
+        return KvKey.OfName(prefix, key, _longestKey);
     }
 
     private ValueTask<KvResult> FindAsync(KvKey key, CancellationToken token) => ReadAsync(KvScan.Of(key), token);
 
     /// <summary>Reads for a write. A stale read would miss the newest lease.</summary>
     private ValueTask<KvResult> ReadAsync(KvScan range, CancellationToken token) =>
-        ExecuteAsync(KvRequest.Scan(range), token, ReadOptions.Default);
+        ExecuteAsync(KvRequest.Scan(range with { KeysOnly = true }), token, ReadOptions.Default);
 
     /// <summary>Sends a write unless the caller has canceled, and then waits for its result in any case.</summary>
     private async Task<KvResult> WriteAsync(KvRequest write, CancellationToken token)

@@ -2,6 +2,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Maintenance;
+using RaftKv.Server;
 
 namespace RaftKv.Extensions;
 
@@ -94,7 +95,7 @@ internal sealed class RaftKvHealthCheck(Clerk clerk, TimeSpan timeout) : IHealth
             var reads = new ReadOptions { Timeout = timeout };
             await clerk.ReadAsync(KvRequest.Get("health"), reads, cancellationToken).OnLoopOrPool();
         }
-        catch (KvRejectedException)
+        catch (KvRejectedException denial) when (!ClerkAccess.DeniesEverything(denial.Message))
         {
             // This program may not read the key. Every server can say that, but only a leader names the members.
             using var deadline = new CancellationTokenSource(timeout, clerk.Time);

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Security;
 using System.Runtime.ExceptionServices;
 using Microsoft.Extensions.Logging;
@@ -50,10 +51,14 @@ public sealed class LocalMachine : IDisposable
         logging ??= NullLoggerFactory.Instance;
         var log = logging.CreateLogger("RaftKv.Sockets");
         var credentials = tls is null ? null : new TlsCredentials(tls, log, isNode: true);
-        ServerTls = credentials is null ? null : () => credentials.CreateHandshake().ServerOptions();
+        ServerTls = credentials is null ? null : credentials.ForClientPort;
         _failed = failed ?? ExceptionDispatchInfo.Throw;
         _loop = new LoopThread(name, Fail) { Ended = _ended.Cancel };
-        _network = new SocketNetwork(_loop, log, credentials: credentials);
+        _network = new SocketNetwork(_loop, log, credentials: credentials)
+        {
+            WhyNotListen = endPoint => OpenPort.Problem(
+                endPoint, IPAddress.IsLoopback(endPoint.Address), tls is { ClientCaFile.Length: > 0 }, AllowPlaintext),
+        };
         try
         {
             _disk = new FileDisk(directory, _loop);
@@ -74,10 +79,18 @@ public sealed class LocalMachine : IDisposable
             HandlesForClients = FileHandles.ForClients,
             HighestHandle = FileHandles.HighestForConnections,
             UsesTls = credentials is not null,
+            AllowsPlaintext = () => AllowPlaintext,
+            LongestTurn = () => LongestTurn,
             RunOffLoop = Task.Run,
             RequireAddress = address => HostPort.ParseRemote(address),
         };
     }
+
+    /// <summary>
+    /// Whether the node and its etcd API may listen for other machines although clients need no certificate. Then only
+    /// users' passwords protect the data. Default: <see langword="false"/>, and such a start fails.
+    /// </summary>
+    public bool AllowPlaintext { get; init; }
 
     /// <summary>The services for a node. Use them on the loop only.</summary>
     public NodePlatform Platform { get; }

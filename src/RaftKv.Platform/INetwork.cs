@@ -40,6 +40,9 @@ public interface IConnection : IDisposable
     /// </summary>
     bool MayBeServer => true;
 
+    /// <summary>Whether a verified certificate, or the lack of one, has decided <see cref="MayBeServer"/>.</summary>
+    internal bool IsVerified => PeerName is not null;
+
     /// <summary>Whether the peer's certificate has one of the names that clients must have.</summary>
     internal bool HasAllowedClientName => true;
 

@@ -34,6 +34,12 @@ public sealed record NodePlatform(
     /// <summary>Whether the <see cref="Network"/> is encrypted.</summary>
     internal bool UsesTls { get; init; }
 
+    /// <summary>Whether a port may serve other machines without client certificates.</summary>
+    internal Func<bool> AllowsPlaintext { get; init; } = static () => true;
+
+    /// <summary>The longest recent turn of the loop; <see langword="null"/>: unknown. Any thread may ask.</summary>
+    internal Func<TimeSpan>? LongestTurn { get; init; }
+
     /// <summary>Runs a user's code that may block; <see langword="null"/>: the loop is the only thread.</summary>
     internal Func<Func<Task>, Task>? RunOffLoop { get; init; }
 

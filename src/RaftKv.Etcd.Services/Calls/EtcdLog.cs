@@ -11,7 +11,4 @@ internal static partial class EtcdLog
 
     [LoggerMessage(2, LogLevel.Error, "the etcd call {Path} failed")]
     public static partial void CallFailed(ILogger logger, string path, Exception failure);
-
-    [LoggerMessage(LogLevel.Warning, "{Warning}")]
-    public static partial void Plaintext(ILogger logger, string warning);
 }

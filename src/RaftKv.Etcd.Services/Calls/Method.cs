@@ -98,6 +98,8 @@ internal sealed record Method(
     /// <summary>Permits a request to every user.</summary>
     public static void ForEveryUser<T>(Access access, T request)
     {
+        if (!access.Exists)
+            throw EtcdException.Denied();
     }
 
     /// <summary>Permits a request to administrators only.</summary>

@@ -17,14 +17,6 @@ internal static class RestoredUsers
         users.Users.Where(user => user.Password is { IsBcrypt: false, Salt.IsEmpty: true });
 
     /// <summary>Turns authentication off, and keeps the users and roles. Every member gets the same state.</summary>
-    public static void DisableAuthentication(KvStateMachine store)
-    {
-        var users = Of(store);
-        if (!users.Enabled)
-            return;
-        users.Enabled = false;
-        var entry = store.State.Store.Find(UserRules.Key)!;
-        var item = store.Query(KvRequest.Scan(KvScan.Of(UserRules.Key))).Page!.Items[0];
-        store.State.Set(UserRules.Key, item with { Value = users.ToByteArray() }, entry.LastRecord);
-    }
+    public static void DisableAuthentication(KvStateMachine store) =>
+        StoredUsers.SetEnabled(store, Of(store), isEnabled: false);
 }

@@ -14,6 +14,8 @@ namespace RaftKv.Etcd.Users;
 /// </summary>
 internal static class Tokens
 {
+    private const string Scheme = "Bearer ";
+
     public static EtcdException Invalid() => EtcdException.Of(GrpcStatus.Unauthenticated, "invalid auth token");
 
     public static string Create(UserStore store, User user, DateTimeOffset until)
@@ -27,8 +29,10 @@ internal static class Tokens
     /// <param name="userOf">Finds one of them by name.</param>
     /// <param name="token">The token.</param>
     /// <param name="now">The time; <see langword="null"/> if the token is alive whatever its expiry is.</param>
+    /// <param name="mayHaveScheme">Whether the token may follow the word <c>Bearer</c>.</param>
     /// <returns>The user; <see langword="null"/> if the token is not valid, or not any more.</returns>
-    public static User? Find(UserStore store, Func<string, User?> userOf, string token, DateTimeOffset? now)
+    public static User? Find(
+        UserStore store, Func<string, User?> userOf, string token, DateTimeOffset? now, bool mayHaveScheme = true)
     {
         var signed = token.LastIndexOf('.');
         var name = signed > 0 ? token.LastIndexOf('.', signed - 1) : -1;
@@ -38,7 +42,11 @@ internal static class Tokens
             return null;
         // One name can be the escaped form of another. The signature tells them apart.
         var shown = token[..name];
-        return IfSignedFor(shown) ?? IfSignedFor(Uri.UnescapeDataString(shown));
+        return IfSignedFor(shown) ?? IfSignedFor(Uri.UnescapeDataString(shown))
+            // The scheme comes last, because a user's name may begin with the same word.
+            ?? (mayHaveScheme && shown.StartsWith(Scheme, StringComparison.OrdinalIgnoreCase)
+                ? Find(store, userOf, token[Scheme.Length..], now, mayHaveScheme: false)
+                : null);
 
         User? IfSignedFor(string candidate)
         {

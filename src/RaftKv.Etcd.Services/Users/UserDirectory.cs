@@ -64,7 +64,7 @@ internal sealed class UserDirectory : IDisposable
         var token = call.Token;
         if (string.IsNullOrEmpty(token) && _store.Limits.CertificatesLogIn
             && call.CertificateName is { Length: > 0 } certified)
-            return _rules.AccessOf(certified) ?? new Access(new User { Name = certified }, roles: []);
+            return _rules.AccessOf(certified) ?? new Access(new User { Name = certified }, roles: []) { Exists = false };
         if (string.IsNullOrEmpty(token))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
         var now = _store.Platform.Time.GetUtcNow();
@@ -74,7 +74,8 @@ internal sealed class UserDirectory : IDisposable
             : Tokens.Find(Current, UserOf, token, isAlive ? null : now)?.Name;
         var access = _rules.AccessOf(name) ?? throw Tokens.Invalid();
         call.TokenCheckedAt = _rules.Version;
-        _uses.Add(token, now);
+        if (!_store.Limits.TokensHaveFixedLife)
+            _uses.Add(token, now);
         _usesMemory?.Resize(_uses.Bytes);
         return access;
     }

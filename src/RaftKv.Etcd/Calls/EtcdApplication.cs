@@ -56,6 +56,9 @@ internal sealed class EtcdApplication(
         .. _grpc.Keys.Select(path => $"gRPC {path}"),
     ];
 
+    /// <inheritdoc cref="EtcdOptions.ServesJson"/>
+    public bool ServesJson { get; init; } = true;
+
     /// <summary>Counts the calls; <see langword="null"/> if the node has no metrics.</summary>
     public CallMetrics? Metrics { get; init; }
 
@@ -80,6 +83,7 @@ internal sealed class EtcdApplication(
             return ShowAsync(request, context, aborted);
         var method = isGrpc
             ? _grpc.GetValueOrDefault(request.Path)
+            : !ServesJson ? null
             : _json.GetValueOrDefault(request.Path.StartsWith(OldJsonRoot, StringComparison.Ordinal)
                 ? $"/v3/{request.Path[OldJsonRoot.Length..]}"
                 : request.Path);

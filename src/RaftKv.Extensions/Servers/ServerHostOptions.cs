@@ -152,12 +152,8 @@ internal sealed class ServerHostOptions : ServerSettings
             yield return new(
                 nameof(Permissions),
                 "knows clients by their certificates. Give CaFile, CertFile, KeyFile and ClientCaFile.");
-        if (Tls() is null && !AllowPlaintext && !HostPort.Parse(ListensAt()).IsLoopback)
-            yield return new(
-                ListenAddress.Length > 0 ? nameof(ListenAddress) : $"{nameof(Members)}:{Id}",
-                $"other machines can reach {ListensAt()}, and without TLS everybody there could "
-                + $"{(content.Class is null ? "read and change everything" : "call every method")}. Give CaFile, "
-                + "CertFile and KeyFile, or set AllowPlaintext on a trusted network.");
+        if (OpenPortProblem(ListensAt()) is { } open)
+            yield return new(ListenAddress.Length > 0 ? nameof(ListenAddress) : $"{nameof(Members)}:{Id}", open);
     }
 
     private SettingProblem? SettingOfClasses()

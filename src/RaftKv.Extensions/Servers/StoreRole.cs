@@ -24,6 +24,7 @@ internal class StoreRole : ServerRole
             ClusterId = Server.ClusterId,
             Endpoints = [.. Options.Members.Values],
             Tls = Options.Tls(),
+            IsInMember = true,
             Founding = () => Cluster.Life.Founding,
             Incarnation = () => Cluster.Life.Incarnation,
             RoundFailed = Need,

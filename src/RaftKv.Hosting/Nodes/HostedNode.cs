@@ -23,7 +23,11 @@ internal sealed partial class HostedNode : IDisposable
         KvServerOptions server, string directory, TlsOptions? tls, ILoggerFactory logging, Action<Exception> failed)
     {
         _log = logging.CreateLogger("RaftKv.Node");
-        Machine = new LocalMachine($"node{server.Replica.Raft.Id.Value}", directory, logging, failed, tls);
+        Machine = new LocalMachine($"node{server.Replica.Raft.Id.Value}", directory, logging, failed, tls)
+        {
+            // The settings have been checked before any file was created, and `raftkv etcd` has etcd's rules.
+            AllowPlaintext = true,
+        };
         Machine.AllowSilence(server.Rpc.StallTimeout);
         if (Machine.Credentials is not { } credentials || tls!.IsAutomatic)
             return;
@@ -97,8 +101,9 @@ internal sealed partial class HostedNode : IDisposable
 
     private void Inform(NodeHealth health)
     {
-        health.Certificate = () => new[] { Certificates?.Expiry, ClientCertificates?.Expiry }
-            .OfType<CertificateExpiry>().MinBy(expiry => expiry.At);
+        health.Certificate = () => CertificateExpiry.MostUrgent(
+            new[] { Certificates?.Expiry, ClientCertificates?.Expiry }.OfType<CertificateExpiry>(),
+            DateTimeOffset.UtcNow);
         health.RefusedCertificate = () => Certificates?.Warning ?? ClientCertificates?.Warning;
         health.Add(
             NodeHealth.Certificates,

@@ -51,10 +51,11 @@ internal abstract class ServerSettings
     [Description("The private key of CertFile (PEM).")]
     public string KeyFile { get; set; } = "";
 
-    [Description("CA of the clients' certificates (PEM). Without it, clients need no certificate.")]
+    [Description("CA of the clients' certificates (PEM). An address for other machines needs it, or AllowPlaintext.")]
     public string ClientCaFile { get; set; } = "";
 
-    [Description("Listen for other machines without TLS. Anybody there can then read and change everything.")]
+    [Description("Listen for other machines without client certificates, with or without TLS. Then only users' "
+        + "passwords protect the data.")]
     public bool AllowPlaintext { get; set; }
 
     [Description("A follower starts an election after a silence of one to two times this long, chosen at random.")]
@@ -257,6 +258,10 @@ internal abstract class ServerSettings
         Rpc = ConnectionOptions(),
         KeyValue = StoreOptions(),
     };
+
+    /// <summary>Why the node must not listen at an address; <see langword="null"/> if it may.</summary>
+    protected string? OpenPortProblem(string address) =>
+        OpenPort.Problem(address, HostPort.Parse(address).IsLoopback, ClientCaFile.Length > 0, AllowPlaintext);
 
     /// <summary>The host and port on which the node listens for other nodes and for Clerks.</summary>
     protected string ListensAt()

@@ -7,8 +7,8 @@ namespace RaftKv.Hosting.Sockets;
 /// <summary>Finds out why others refuse a node's certificate. The node itself sees only closed connections.</summary>
 internal static class CertificateFit
 {
-    private const string ServerAuth = "1.3.6.1.5.5.7.3.1";
-    private const string ClientAuth = "1.3.6.1.5.5.7.3.2";
+    public const string ServerAuth = "1.3.6.1.5.5.7.3.1";
+    public const string ClientAuth = "1.3.6.1.5.5.7.3.2";
     private const string AnyUsage = "2.5.29.37.0";
 
     /// <summary>Why everybody who dials the host refuses the certificate; <see langword="null"/> if it fits.</summary>
@@ -39,17 +39,21 @@ internal static class CertificateFit
     public static string? WhyWorse(
         Certificates present, Certificates next, IEnumerable<string> hosts, bool isForMembers)
     {
-        if (present.Own is null || WhyInvalidNow(present) is not null)
+        if (present.Own is null)
             return null;
         if (next.Own is null)
             return $"{next.Options.CertFile} is empty";
-        if (WhyInvalidNow(next) is { } invalid)
+        var isValid = WhyInvalidNow(present) is null;
+        if (isValid && WhyInvalidNow(next) is { } invalid)
             return invalid;
-        var reason = hosts.Where(host => AsServer(present, host) is null).Select(host => AsServer(next, host))
+        var reason = !isValid ? null : hosts.Where(host => AsServer(present, host) is null)
+            .Select(host => AsServer(next, host) ?? WhyNoLongerMemberAt(host, present, next))
             .FirstOrDefault(problem => problem is not null);
-        if (reason is null && isForMembers && AsMember(present) is null)
+        if (reason is null && isValid && isForMembers && AsMember(present) is null)
             reason = AsMember(next);
-        return reason is null ? null : $"the certificate in {next.Options.CertFile} {reason}";
+        return reason is null
+            ? TrialHandshake.WhyWorse(present, next, isForMembers)
+            : $"the certificate in {next.Options.CertFile} {reason}";
     }
 
     /// <summary>Whether a certificate may be that of a server.</summary>
@@ -68,16 +72,27 @@ internal static class CertificateFit
         }
     }
 
+    /// <summary>Where members and clients share a CA, only an alternative name makes a member.</summary>
+    private static string? WhyNoLongerMemberAt(string host, Certificates present, Certificates next)
+    {
+        var address = $"{new HostPort(host, 0)}";
+        return next.Options.HasMemberAt is not null && Names(present.Own!.TargetCertificate, address)
+            && !Names(next.Own!.TargetCertificate, address)
+            ? $"lacks this node's host, {host}, among its alternative names"
+            : null;
+    }
+
     private static string? WhyInvalidNow(Certificates certificates)
     {
-        if (certificates.FirstExpiry is var (file, end) && end < DateTimeOffset.UtcNow)
-            return $"a certificate in {file} has expired";
+        if (certificates.Ends.FirstOrDefault(end => end.At < DateTimeOffset.UtcNow) is { } expired)
+            return $"a certificate in {expired.File} has expired";
         return certificates.Own!.TargetCertificate.NotBefore.ToUniversalTime() > DateTime.UtcNow
             ? $"the certificate in {certificates.Options.CertFile} is not valid yet"
             : certificates.ForDialing is { } dialing ? WhyInvalidNow(dialing) : null;
     }
 
-    private static bool Permits(X509Certificate2 certificate, string usage) => certificate.Extensions
+    /// <summary>Whether a certificate allows an extended key usage.</summary>
+    public static bool Permits(X509Certificate2 certificate, string usage) => certificate.Extensions
         .OfType<X509EnhancedKeyUsageExtension>()
         .All(listed => listed.EnhancedKeyUsages.Cast<Oid>().Any(oid => oid.Value == usage || oid.Value == AnyUsage));
 

@@ -69,9 +69,9 @@ internal sealed partial class CertificateMonitor : IDisposable
         _asServer = _credentials.Hosts.Select(host => CertificateFit.AsServer(current, host))
             .FirstOrDefault(problem => problem is not null);
         _asMember = CertificateFit.AsMember(current);
-        if (current.FirstExpiry is not var (file, at))
+        var now = DateTimeOffset.UtcNow;
+        if (CertificateExpiry.MostUrgent(current.Ends, now) is not { } expiry)
             return;
-        var (expiry, now) = (new CertificateExpiry(file, at), DateTimeOffset.UtcNow);
         Expiry = expiry;
         var fault = expiry.Fault(now);
         var message = fault ?? expiry.Warning(now);

@@ -2,6 +2,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using RaftKv.Rpc;
+using RaftKv.Server;
 
 namespace RaftKv.Hosting.Sockets;
 
@@ -16,14 +17,41 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
     /// <summary>When the own certificate expires, in UTC.</summary>
     public string ValidUntil => $"{Own?.TargetCertificate.NotAfter.ToUniversalTime():u}";
 
-    /// <summary>For a node: the first to expire among the certificates that it needs.</summary>
-    public (string File, DateTimeOffset At)? FirstExpiry { get; private init; }
+    /// <summary>For a node: the ends of the certificates that it needs.</summary>
+    public IReadOnlyList<CertificateExpiry> Ends { get; private init; } = [];
+
+    /// <summary>The text of the file whose certificates this side shows when it dials.</summary>
+    public string DialText { get; private init; } = "";
 
     /// <summary>For a node: whether its certificate comes from a CA in its own files.</summary>
     public bool HasTrustedIssuer { get; private init; }
 
     /// <summary>The same with <see cref="TlsOptions.DialCertFile"/>; <see langword="null"/> without one.</summary>
     public Certificates? ForDialing { get; private init; }
+
+    /// <summary>The next end among the certificates in a file; <see langword="null"/> if it cannot be read.</summary>
+    public static CertificateExpiry? ExpiryIn(string file, DateTimeOffset now)
+    {
+        try
+        {
+            var all = new X509Certificate2Collection();
+            all.ImportFromPemFile(file);
+            // The file may have an expired issuer beside its renewal.
+            var needed = all.Take(1).Concat(all.Skip(1).Where(issuer => issuer.NotAfter > now));
+            return CertificateExpiry.MostUrgent(needed.Select(each => EndOf(file, each)), now);
+        }
+        catch (Exception failure) when (TlsCredentials.IsFailure(failure))
+        {
+            return null;
+        }
+    }
+
+    /// <summary>These certificates, with the own one's issuer as the only anchor, or else with itself.</summary>
+    public Certificates TrustingOwnIssuer()
+    {
+        var issuer = Own!.IntermediateCertificates.FirstOrDefault() ?? Own.TargetCertificate;
+        return this with { Anchors = new TrustAnchors([issuer], []) };
+    }
 
     /// <exception cref="CryptographicException">A text has no valid certificate or key.</exception>
     /// <exception cref="ArgumentException">The texts do not fit together; the message says why.</exception>
@@ -41,10 +69,23 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
             return new Certificates(null, anchors) { Options = options };
         var (own, sent) = (ParseOwn(options, texts[1], texts[2]), new X509Certificate2Collection());
         sent.ImportFromPem(texts[1]);
-        var context = SslStreamCertificateContext.Create(own, sent, offline: true);
-        var certificates = new Certificates(context, anchors) { Options = options };
+        var certificates = new Certificates(ContextOf(own, sent), anchors) { Options = options, DialText = texts[1] };
         return isNode ? certificates.CheckNode(options, own, sent).WithDialing(texts) : certificates;
     }
+
+    /// <summary>
+    /// The runtime sends the chain that it builds itself. That would end at the first root, in the file or in the
+    /// machine's store, and so leave out a cross-signed edition of it.
+    /// </summary>
+    private static SslStreamCertificateContext ContextOf(X509Certificate2 own, X509Certificate2Collection sent)
+    {
+        X509Certificate2Collection issuers = [.. sent.Where(each => !TrustAnchors.IsSelfSigned(each))];
+        var withoutRoots = issuers.Count > 0 ? SslCertificateTrust.CreateForX509Collection(issuers) : null;
+        return SslStreamCertificateContext.Create(own, issuers, offline: true, withoutRoots);
+    }
+
+    private static CertificateExpiry EndOf(string file, X509Certificate2 certificate) =>
+        new(file, certificate.NotAfter) { From = certificate.NotBefore };
 
     private Certificates WithDialing(string[] texts)
     {
@@ -54,8 +95,7 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
         var dialing = Parse(files, [texts[0], texts[4], texts[5], texts[3]], isNode: true);
         if (dialing.Own is null)
             throw new ArgumentException($"{files.CertFile} is empty.");
-        var first = dialing.FirstExpiry?.At < FirstExpiry?.At ? dialing.FirstExpiry : FirstExpiry;
-        return this with { ForDialing = dialing, FirstExpiry = first };
+        return this with { ForDialing = dialing, Ends = [.. Ends, .. dialing.Ends], DialText = dialing.DialText };
     }
 
     /// <summary>Checks that a node would not take its own certificate for that of a client.</summary>
@@ -72,13 +112,13 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
                 + $"in {options.ClientCaFile}. Give the node a certificate from a CA of its own in {options.CaFile}. "
                 + "Never move the clients' CA there: every client could act as a member.");
 
-        List<(string File, DateTimeOffset At)> ends = [(options.CertFile, own.NotAfter)];
+        List<CertificateExpiry> ends = [EndOf(options.CertFile, own)];
         for (var i = 1; i < verdict.Path.Count; i++)
-            ends.Add((i == verdict.Path.Count - 1 ? options.CaFile : options.CertFile, verdict.Path[i].NotAfter));
+            ends.Add(EndOf(i == verdict.Path.Count - 1 ? options.CaFile : options.CertFile, verdict.Path[i]));
         // During a rotation, the file still has the old CA.
         if (Anchors.Clients.Count > 0)
-            ends.Add((options.ClientCaFile, Anchors.Clients.Max(authority => authority.NotAfter)));
-        return this with { FirstExpiry = ends.MinBy(end => end.At), HasTrustedIssuer = verdict.Path.Count > 0 };
+            ends.Add(EndOf(options.ClientCaFile, Anchors.Clients.MaxBy(authority => authority.NotAfter)!));
+        return this with { Ends = ends, HasTrustedIssuer = verdict.Path.Count > 0 };
     }
 
     private static X509Certificate2 ParseOwn(TlsOptions options, string certificate, string key)

@@ -51,6 +51,15 @@ internal abstract class SocketConnection : IConnection
     public bool MayBeServer => _tls is null || (_tls.Peer.IsMember && _tls.Peer.NamesMember?.Invoke() != false);
 
     /// <inheritdoc/>
+    public bool IsVerified => _tls?.Handshake is { Certificates.Options.TrustsEverybody: false };
+
+    /// <summary>The finished handshake of an open connection; otherwise <see langword="null"/>.</summary>
+    public TlsHandshake? Handshake => IsClosed ? null : _tls?.Handshake;
+
+    /// <summary>The address that this side has dialled; <see langword="null"/> for an accepted connection.</summary>
+    public string? DialledAddress { get; set; }
+
+    /// <inheritdoc/>
     public bool HasAllowedClientName => _tls is not { Peer.LacksClientName: true };
 
     /// <inheritdoc/>
@@ -191,7 +200,7 @@ internal abstract class SocketConnection : IConnection
     }
 
     /// <summary>Closes the connection and tells the handler.</summary>
-    protected void Close(string reason)
+    public void Close(string reason)
     {
         _closedBy = _tls?.Explain(reason) ?? reason;
         Release();

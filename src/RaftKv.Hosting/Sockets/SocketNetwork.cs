@@ -40,6 +40,7 @@ internal sealed partial class SocketNetwork(
     private readonly HandshakesInProgress _handshakes = new(loop.Timers);
     private readonly ThrottledWarnings _slowDials = new(logger, loop.Timers, "It takes long to connect to");
     private long? _lastWarningAt;
+    private TrustMonitor? _trust;
     private long _suppressedWarnings;
     private long? _ranOutOfHandlesAt;
 
@@ -59,6 +60,12 @@ internal sealed partial class SocketNetwork(
     /// <summary>The certificates for TLS; <see langword="null"/>: nothing is encrypted.</summary>
     internal TlsCredentials? Credentials => credentials;
 
+    /// <summary>The connections that are open now.</summary>
+    internal SocketConnection[] Connections => [.. _open.OfType<SocketConnection>()];
+
+    /// <summary>Says why an address must not be bound; <see langword="null"/> if it may.</summary>
+    internal Func<IPEndPoint, string?> WhyNotListen { get; init; } = static _ => null;
+
     /// <summary>Holds decrypted bytes until they are delivered, for one connection after the other.</summary>
     internal byte[] Decrypted { get; } = credentials is null ? [] : new byte[64 * 1024];
 
@@ -69,6 +76,8 @@ internal sealed partial class SocketNetwork(
         try
         {
             var endPoint = ResolveLocal(HostPort.Parse(address));
+            if (WhyNotListen(endPoint) is { } problem)
+                throw new IOException(problem);
             socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
             if (endPoint.Address.Equals(IPAddress.IPv6Any))
                 socket.DualMode = true;
@@ -100,9 +109,11 @@ internal sealed partial class SocketNetwork(
             steps.Begin("name look-up");
             var endPoints = await Names.ResolveAsync(server, cancellation.Token);
             steps.Begin("TCP");
-            return await AddressRace.RunAsync(
+            var result = await AddressRace.RunAsync(
                 endPoints, (endPoint, race) => ConnectAsync(endPoint, server.Host, steps, race), loop.Timers,
                 cancellation.Token);
+            (result.Connection as SocketConnection)?.DialledAddress = address;
+            return result;
         }
         catch (Exception exception) when (IsFailureToConnect(exception))
         {
@@ -121,6 +132,7 @@ internal sealed partial class SocketNetwork(
         if (_disposed.IsCancellationRequested)
             return;
         _disposed.Cancel();
+        _trust?.Dispose();
         foreach (var open in _open.ToArray())
             open.Dispose();
         _disposed.Dispose();
@@ -164,6 +176,8 @@ internal sealed partial class SocketNetwork(
             ? new PolledConnection(loop, poller, this, socket, maxUnsentBytes)
             : new PortableConnection(loop, this, socket, maxUnsentBytes);
         _open.Add(connection);
+        if (credentials is not null)
+            _trust ??= new TrustMonitor(this, credentials, loop.Timers, logger);
         return connection;
     }
 

@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
 using RaftKv.Rpc;
@@ -10,13 +11,25 @@ namespace RaftKv.Hosting.Sockets;
 /// </summary>
 internal sealed partial class TlsCredentials
 {
+    /// <summary>The places of <see cref="ReadFiles"/>.</summary>
+    private const int CaFile = 0, ClientCaFile = 3;
+
+    /// <summary>For so long, the files are not judged again, and a check of a connection does not read them.</summary>
+    private static readonly TimeSpan _fresh = TimeSpan.FromSeconds(2);
+
     private readonly object _gate = new();
     private readonly TlsOptions _options;
     private readonly ILogger _logger;
     private readonly bool _isNode;
     private string[] _texts;
-    private Certificates _certificates;
+    private volatile Certificates _certificates;
     private string? _problem;
+    private (string[] Texts, long At)? _refused;
+    private long _readAt;
+
+    // When the CA files were last seen to change.
+    private long _authoritiesChangedAt = Stopwatch.GetTimestamp();
+    private (string, string)? _authorities;
 
     /// <summary>Reads the files.</summary>
     /// <exception cref="IOException">
@@ -46,6 +59,37 @@ internal sealed partial class TlsCredentials
     /// <summary>Why the files are not in force; <see langword="null"/> if they are. Any thread may read it.</summary>
     public string? Problem => _problem;
 
+    /// <summary>Whether these are the certificates of a node.</summary>
+    public bool IsNode => _isNode;
+
+    /// <summary>How long an authority must be absent from unchanged files. A file may be written in steps.</summary>
+    public TimeSpan Grace { get; set; } = TimeSpan.FromSeconds(30);
+
+    /// <summary>Prepares a handshake at a port at which every caller is a client. Any thread may call this.</summary>
+    public CheckedTlsOptions ForClientPort() => CreateHandshake().ServerOptions(peer =>
+    {
+        if (Stopwatch.GetElapsedTime(Volatile.Read(ref _readAt)) > _fresh)
+            Current();
+        return WhyRevoked(peer, isClient: true);
+    });
+
+    /// <summary>Why a connection must end, by the files as they were last read. Any thread may call this.</summary>
+    /// <param name="peer">The other side.</param>
+    /// <param name="isClient">Whether it is a client. Members often share a certificate, and would all go at once.</param>
+    public string? WhyRevoked(TlsPeer peer, bool isClient) => peer.Certificate switch
+    {
+        { } shown when isClient && shown.Until < DateTimeOffset.UtcNow =>
+            $"the peer's certificate ({shown.Subject}) has expired",
+        { } shown when !_certificates.Anchors.Contains(shown.Authority)
+            && Stopwatch.GetElapsedTime(Volatile.Read(ref _authoritiesChangedAt)) >= Grace =>
+            $"the issuer of the peer's certificate ({shown.Subject}) is no longer among the trusted CAs",
+        _ => null,
+    };
+
+    /// <summary>Whether a dialled connection rests on a certificate or an authority that the files have lost.</summary>
+    public bool IsOutdated(TlsHandshake handshake) => handshake.Certificates.DialText != _certificates.DialText
+        || (handshake.Peer.Certificate is { } shown && !_certificates.Anchors.Contains(shown.Authority));
+
     /// <summary>Prepares a handshake with the present certificates. Any thread may call this.</summary>
     public TlsHandshake CreateHandshake() => new(Current());
 
@@ -54,20 +98,10 @@ internal sealed partial class TlsCredentials
     {
         lock (_gate)
         {
+            Volatile.Write(ref _readAt, Stopwatch.GetTimestamp());
             try
             {
-                var texts = ReadFiles();
-                if (!texts.SequenceEqual(_texts))
-                {
-                    var next = Certificates.Parse(_options, texts, _isNode);
-                    if (_isNode && CertificateFit.WhyWorse(_certificates, next, Hosts, IsForMembers) is { } harm)
-                        throw new IOException(harm);
-                    _certificates = next;
-                    _texts = texts;
-                    LogReloaded(_logger, _options.CertFile, _certificates.ValidUntil);
-                }
-
-                _problem = null;
+                Reload(ReadFiles());
             }
             catch (Exception exception) when (IsFailure(exception))
             {
@@ -81,8 +115,58 @@ internal sealed partial class TlsCredentials
         }
     }
 
-    private static bool IsFailure(Exception exception) =>
+    /// <summary>Whether an exception says that a file cannot be used.</summary>
+    public static bool IsFailure(Exception exception) =>
         exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
+
+    private void Reload(string[] texts)
+    {
+        if (_authorities != (texts[CaFile], texts[ClientCaFile]))
+            Volatile.Write(ref _authoritiesChangedAt, Stopwatch.GetTimestamp());
+        _authorities = (texts[CaFile], texts[ClientCaFile]);
+        if (_refused is var (same, at) && texts.SequenceEqual(same) && Stopwatch.GetElapsedTime(at) < _fresh)
+            return;
+        try
+        {
+            Use(texts);
+            (_problem, _refused) = (null, null);
+        }
+        catch (Exception exception) when (IsFailure(exception))
+        {
+            _refused = (texts, Stopwatch.GetTimestamp());
+            // A mistake in another file must not keep a removed authority in force.
+            if (_isNode && !TryUse(texts, CaFile, ClientCaFile))
+                TryUse(texts, ClientCaFile);
+            throw;
+        }
+    }
+
+    private bool TryUse(string[] texts, params int[] places)
+    {
+        try
+        {
+            Use([.. _texts.Select((text, place) => places.Contains(place) ? texts[place] : text)]);
+            return true;
+        }
+        catch (Exception exception) when (IsFailure(exception))
+        {
+            return false;
+        }
+    }
+
+    private void Use(string[] texts)
+    {
+        if (texts.SequenceEqual(_texts))
+            return;
+        var next = Certificates.Parse(_options, texts, _isNode);
+        if (_isNode && CertificateFit.WhyWorse(_certificates, next, Hosts, IsForMembers) is { } harm)
+            throw new IOException(harm);
+        // The authorities in force may change later than their files.
+        if ((texts[CaFile], texts[ClientCaFile]) != (_texts[CaFile], _texts[ClientCaFile]))
+            Volatile.Write(ref _authoritiesChangedAt, Stopwatch.GetTimestamp());
+        (_certificates, _texts) = (next, texts);
+        LogReloaded(_logger, _options.CertFile, next.ValidUntil);
+    }
 
     private string[] ReadFiles() =>
     [

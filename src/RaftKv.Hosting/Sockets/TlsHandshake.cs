@@ -16,6 +16,9 @@ internal readonly record struct TlsPeer(bool IsMember, string? Name = null)
 
     /// <summary>Whether the certificate lacks the names of <see cref="TlsOptions.ClientRules"/>.</summary>
     public bool LacksClientName { get; init; }
+
+    /// <summary>The verified certificate; <see langword="null"/> without one.</summary>
+    public PeerCertificate? Certificate { get; init; }
 }
 
 /// <summary>The rules for one handshake, and what it has found out about the peer.</summary>
@@ -33,6 +36,15 @@ internal sealed class TlsHandshake(Certificates certificates)
     /// <summary>Whether this side has a certificate to show.</summary>
     public bool HasCertificate => certificates.Own is not null;
 
+    /// <summary>The common name in this side's certificate; <see langword="null"/> without one.</summary>
+    public string? OwnName => certificates.Own is { } own ? CommonName.Of(own.TargetCertificate) : null;
+
+    /// <summary>Whether a server's certificate may be for any host.</summary>
+    public bool IgnoresHost { get; init; }
+
+    /// <summary>The certificates of this side.</summary>
+    public Certificates Certificates => certificates;
+
     private SslProtocols Protocols => certificates.Options.Versions is not 0 and var versions
         ? (SslProtocols)versions
         : SslProtocols.Tls12 | SslProtocols.Tls13;
@@ -41,8 +53,11 @@ internal sealed class TlsHandshake(Certificates certificates)
         && !OperatingSystem.IsWindows() ? new CipherSuitesPolicy(suites.Select(suite => (TlsCipherSuite)suite)) : null;
 
     /// <summary>The options of a server. Members always show a certificate, clients if they have to.</summary>
-    public SslServerAuthenticationOptions ServerOptions() => new()
+    /// <param name="whyRevoked">Judges the peer later; <see langword="null"/>: the caller does that itself.</param>
+    public CheckedTlsOptions ServerOptions(Func<TlsPeer, string?>? whyRevoked = null) => new()
     {
+        Problem = () => Problem,
+        WhyRevoked = () => whyRevoked?.Invoke(Peer),
         ServerCertificateContext = certificates.Own,
         ClientCertificateRequired = certificates.Options.AsksForCertificate,
         CertificateChainPolicy = certificates.Anchors.CreatePolicy(),
@@ -87,8 +102,10 @@ internal sealed class TlsHandshake(Certificates certificates)
         }
 
         // The anchors judge the chain, because the runtime finds fault with each that does not end at a root.
-        var verdict = certificates.Anchors.Judge(certificate, chain);
-        var isForAnotherHost = (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None;
+        var usage = isServer ? CertificateFit.ServerAuth : CertificateFit.ClientAuth;
+        var verdict = certificates.Anchors.Judge(certificate, chain, usage);
+        var isForAnotherHost =
+            !IgnoresHost && (errors & ~SslPolicyErrors.RemoteCertificateChainErrors) != SslPolicyErrors.None;
         var mustBeMember = isServer || certificates.ForDialing is not null;
         var problem = isForAnotherHost
             ? "it is for another host name or address"
@@ -104,6 +121,9 @@ internal sealed class TlsHandshake(Certificates certificates)
 
         Peer = new TlsPeer(verdict.IsMember, CommonName.Of(certificate))
         {
+            Certificate = new PeerCertificate(
+                Printable(certificate.Subject), TrustAnchors.IdOf(verdict.Path[^1], verdict.IsMember),
+                verdict.Path.Min(each => each.NotAfter)),
             LacksClientName = certificates.Options.ClientRules is { } rules && !HasAllowedName(certificate, rules),
             NamesMember = certificates.Options.HasMemberAt is { } hasMemberAt
                 ? NamesMember(certificate.RawData, hasMemberAt)

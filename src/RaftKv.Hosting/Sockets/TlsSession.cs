@@ -19,6 +19,9 @@ internal sealed class TlsSession(ReadOnlySpanAction write, Action awaitInput, Me
     /// <summary>The peer, as its certificate describes it. Valid after the handshake.</summary>
     public TlsPeer Peer { get; private set; }
 
+    /// <summary>The finished handshake; <see langword="null"/> before its end.</summary>
+    public TlsHandshake? Handshake { get; private set; }
+
     /// <summary>Whether TLS is the cause, if the connection fails.</summary>
     public TlsFault Fault => _doubt is null ? _fault : TlsFault.Mismatch;
 
@@ -50,7 +53,7 @@ internal sealed class TlsSession(ReadOnlySpanAction write, Action awaitInput, Me
                     : stream.AuthenticateAsClientAsync(handshake.ClientOptions(host));
             });
             _wire.EndHandshake();
-            (_stream, Peer) = (stream, handshake!.Peer);
+            (_stream, Peer, Handshake) = (stream, handshake!.Peer, handshake);
             if (host is not null)
             {
                 _doubt = handshake.HasCertificate

@@ -23,7 +23,13 @@ internal sealed class TrustAnchors(X509Certificate2Collection members, X509Certi
     /// <summary>The runtime trusts only roots, so it reports one of these for an anchor that is no root.</summary>
     private const X509ChainStatusFlags NoRoot = X509ChainStatusFlags.PartialChain | X509ChainStatusFlags.UntrustedRoot;
 
+    /// <summary>Bounds the work that a stranger's certificates can cause.</summary>
+    private const int MostRetries = 8;
+
     private readonly X509Certificate2[] _all = [.. members, .. clients];
+
+    private readonly HashSet<(bool, string)> _ids =
+        [.. members.Select(each => IdOf(each, isOfMembers: true)), .. clients.Select(each => IdOf(each, false))];
 
     /// <summary>The CAs of the clients.</summary>
     public IReadOnlyList<X509Certificate2> Clients { get; } = [.. clients];
@@ -31,8 +37,26 @@ internal sealed class TrustAnchors(X509Certificate2Collection members, X509Certi
     /// <summary>A CA that is in both files; <see langword="null"/> if there is none.</summary>
     public X509Certificate2? Shared => clients.FirstOrDefault(client => members.Any(each => HaveOneKey(each, client)));
 
+    /// <summary>Identifies an anchor by its file and its key, which a renewed edition keeps.</summary>
+    public static (bool IsOfMembers, string Key) IdOf(X509Certificate2 anchor, bool isOfMembers) =>
+        (isOfMembers, anchor.GetPublicKeyString());
+
+    /// <summary>Whether a certificate is a root. One that a namesake has signed names another key.</summary>
+    public static bool IsSelfSigned(X509Certificate2 certificate)
+    {
+        var own = certificate.Extensions.OfType<X509SubjectKeyIdentifierExtension>().FirstOrDefault();
+        var signer = certificate.Extensions.OfType<X509AuthorityKeyIdentifierExtension>().FirstOrDefault();
+        return certificate.Subject == certificate.Issuer
+            && (own is null || signer?.KeyIdentifier is not { } key
+                || key.Span.SequenceEqual(own.SubjectKeyIdentifierBytes.Span));
+    }
+
+    /// <summary>Whether the files have an anchor with an <see cref="IdOf">id</see>.</summary>
+    public bool Contains((bool IsOfMembers, string Key) id) => _ids.Contains(id);
+
     /// <summary>Creates the rules for building one chain.</summary>
-    public X509ChainPolicy CreatePolicy()
+    /// <param name="only">The one anchor to trust; <see langword="null"/>: all.</param>
+    public X509ChainPolicy CreatePolicy(X509Certificate2? only = null)
     {
         var policy = new X509ChainPolicy
         {
@@ -41,14 +65,44 @@ internal sealed class TrustAnchors(X509Certificate2Collection members, X509Certi
             // A stranger's certificate can name any address to load further certificates from.
             DisableCertificateDownloads = true,
         };
-        policy.CustomTrustStore.AddRange(_all);
+        policy.CustomTrustStore.AddRange(only is null ? _all : [only]);
         return policy;
     }
 
     /// <summary>Judges a certificate by its chain, which was built with <see cref="CreatePolicy"/>.</summary>
-    public TrustVerdict Judge(X509Certificate2 certificate, X509Chain chain)
+    /// <remarks>
+    /// The runtime tries one issuer of each name, where etcd tries all. So after a failure, each anchor is tried alone.
+    /// The nearest issuer in either file still decides who is a member.
+    /// </remarks>
+    /// <param name="certificate">The certificate.</param>
+    /// <param name="chain">Its chain, with the certificates that came with it.</param>
+    /// <param name="usage">The extended key usage that it needs; <see langword="null"/>: none.</param>
+    public TrustVerdict Judge(X509Certificate2 certificate, X509Chain chain, string? usage = null)
     {
         PreferAnchors(certificate, chain);
+        var first = JudgeChain(certificate, chain);
+        if (first.Problem is null)
+            return first;
+        X509Certificate2[] sent =
+            [.. chain.ChainPolicy.ExtraStore.Where(each => each.NotAfter > DateTime.Now && !IsSelfSigned(each))];
+        var issuers = sent.Append(certificate).Select(each => each.Issuer).Append(certificate.Subject)
+            .ToHashSet(StringComparer.OrdinalIgnoreCase);
+        foreach (var anchor in _all.Where(anchor => issuers.Contains(anchor.Subject)).Take(MostRetries))
+        {
+            using var other = new X509Chain { ChainPolicy = CreatePolicy(anchor) };
+            other.ChainPolicy.ExtraStore.AddRange(sent);
+            other.Build(certificate);
+            var verdict = JudgeChain(certificate, other);
+            // The runtime's own check of the usage does not know anyExtendedKeyUsage.
+            if (verdict.Problem is null && verdict.Path.All(each => usage is null || CertificateFit.Permits(each, usage)))
+                return verdict;
+        }
+
+        return first;
+    }
+
+    private TrustVerdict JudgeChain(X509Certificate2 certificate, X509Chain chain)
+    {
         X509ChainElement[] elements = [.. chain.ChainElements];
         // By key, so that another edition of the clients' CA cannot lead past it to a root of the nodes.
         var nearest = Array.FindIndex(elements, element => HasKeyOfAnchor(element.Certificate));

@@ -13,6 +13,7 @@ internal static class ClientCommand
         options.CaFile,
         options.CertFile,
         options.KeyFile,
+            options.User,
         options.Cluster,
         options.Timeout,
         options.Group,

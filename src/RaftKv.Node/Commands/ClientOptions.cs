@@ -6,6 +6,7 @@ using RaftKv.Consensus;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Node.Startup;
 using RaftKv.Rpc;
+using RaftKv.Wire;
 
 namespace RaftKv.Node.Commands;
 
@@ -17,6 +18,8 @@ internal sealed class ClientOptions
 
     // The file may be a pipe, which gives its content only once.
     private IReadOnlyList<string>? _addressesInFile;
+    private Login? _login;
+    private bool _hasCheckedCertificate;
 
     /// <summary>The cluster id.</summary>
     public Option<string> Cluster { get; } = ClusterId();
@@ -52,6 +55,13 @@ internal sealed class ClientOptions
 
     /// <summary>The key of the client's certificate.</summary>
     public Option<string?> KeyFile { get; } = TlsFile("--key", Variables.KeyFile, "The private key of --cert (PEM).");
+
+    /// <summary>The user, perhaps with the password.</summary>
+    public Option<string?> User { get; } = Recursive(TextOption(
+        "--user", "NAME[:PASSWORD]", "Log in as this user, and ask for a missing password. Default: the name in --cert."));
+
+    /// <summary>Whether the client's own certificate has expired. Then silent nodes say nothing about the cluster.</summary>
+    public bool HasExpiredCertificate { get; private set; }
 
     /// <summary>The number of the group. A node of the `serve` command has only group 0.</summary>
     public Option<int> Group { get; } =
@@ -149,6 +159,7 @@ internal sealed class ClientOptions
             Endpoints = addresses,
             Group = new GroupId(parsed.GetValue(Group)),
             Tls = Tls(parsed),
+            Login = LoginOf(parsed),
         };
         try
         {
@@ -214,8 +225,42 @@ internal sealed class ClientOptions
             ? ClusterDirectory.Find(directory).ClusterId
             : parsed.GetValue(Cluster)!;
 
-    /// <summary>The certificates, from the command line or of the cluster in --data; null: no TLS.</summary>
+    /// <summary>The login of <see cref="User"/>; null: none. The first call may ask for the password.</summary>
+    /// <exception cref="UsageException">The name or the password is missing, or they are too long.</exception>
+    public Login? LoginOf(ParseResult parsed)
+    {
+        if (_login is not null || parsed.GetValue(User)?.Split(':', 2) is not [var user, .. var given])
+            return _login;
+        if (user.Length == 0)
+            throw new UsageException("--user has no name.");
+        var password = given is [var text] ? text : PasswordInput.Read(user);
+        return Encoding.UTF8.GetByteCount(user + password) <= Login.MaxBytes
+            ? _login = new Login(user, password)
+            : throw new UsageException($"The name and the password have more than {Login.MaxBytes} bytes.");
+    }
+
+    /// <summary>
+    /// The certificates, from the command line or of the cluster in --data; null: no TLS. The first call warns of the
+    /// end of the client's own, which a node would only log.
+    /// </summary>
     public TlsOptions? Tls(ParseResult parsed)
+    {
+        var tls = TlsFiles(parsed);
+        if (_hasCheckedCertificate || tls is not { CertFile.Length: > 0 })
+            return tls;
+        _hasCheckedCertificate = true;
+        var now = DateTimeOffset.UtcNow;
+        if (Certificates.ExpiryIn(tls.CertFile, now) is not { } expiry)
+            return tls;
+        HasExpiredCertificate = expiry.At < now;
+        // A job that runs once a night must get the warning before it fails.
+        expiry = expiry with { LeastNotice = TimeSpan.FromDays(2) };
+        if ((expiry.Fault(now) ?? expiry.Warning(now)) is { } warning)
+            parsed.InvocationConfiguration.Error.WriteLine(EscapedText.ForConsole($"This client's --cert: {warning}."));
+        return tls;
+    }
+
+    private TlsOptions? TlsFiles(ParseResult parsed)
     {
         if (parsed.GetValue(Data) is { } directory
             && !Array.Exists([CaFile, CertFile, KeyFile], file => parsed.GetResult(file) is { Implicit: false }))

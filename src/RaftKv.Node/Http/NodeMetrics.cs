@@ -18,14 +18,11 @@ internal sealed class NodeMetrics : IDisposable
     private readonly Meter _meter;
     private KvServerMeter? _server;
 
-    /// <summary>Begins to measure the loop and the process.</summary>
-    public NodeMetrics(LocalMachine machine)
+    /// <summary>Begins to measure the process.</summary>
+    public NodeMetrics()
     {
         _text = new PrometheusText(scope: this);
         _meter = new Meter(new MeterOptions("RaftKv.Node") { Scope = this });
-        Gauge(
-            "raftkv_loop_turn_max_seconds", "Longest turn of the node's loop within the last one to two minutes.",
-            () => machine.LongestTurn.TotalSeconds);
         Counter(
             "raftkv_gc_pause_seconds_total", "For how long garbage collections have stopped the process.",
             () => GC.GetTotalPauseDuration().TotalSeconds);
@@ -38,12 +35,6 @@ internal sealed class NodeMetrics : IDisposable
         using var process = Process.GetCurrentProcess();
         var started = new DateTimeOffset(process.StartTime).ToUnixTimeMilliseconds() / 1000.0;
         Gauge("process_start_time_seconds", "When the process started, in seconds since 1970.", () => started);
-        _meter.CreateObservableGauge(
-            "raftkv_certificate_expiry_timestamp_seconds",
-            () => machine.Credentials?.Current().FirstExpiry is var (_, at)
-                ? [new Measurement<double>(at.ToUnixTimeSeconds())]
-                : Array.Empty<Measurement<double>>(),
-            description: "When the first certificate that the node needs expires, in seconds since 1970.");
         _meter.CreateObservableGauge(
             "raftkv_build_info",
             () => new Measurement<double>(1, new KeyValuePair<string, object?>("version", Release.Version)),

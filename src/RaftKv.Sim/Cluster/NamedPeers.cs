@@ -45,6 +45,8 @@ internal sealed class NamedPeers(INetwork network, Func<string, bool> mayBeServe
 
         public bool MayBeServer => field = field || (connection.MayBeServer && mayBeServer(RemoteAddress));
 
+        public bool IsVerified => true;
+
         public string? PeerName => name ?? connection.PeerName;
 
         public int UnsentBytes => connection.UnsentBytes;

@@ -69,7 +69,7 @@ public sealed partial class Clerk : IClerk, IAsyncDisposable, IDisposable
     /// <exception cref="ArgumentException">An option is out of range; the message names it.</exception>
     public static Clerk InNode(
         NodePlatform platform, ClerkOptions options, string address, Func<KvCommand, ValueTask<KvReply>> server) =>
-        new(platform, options, (on, to, with) =>
+        new(platform, options with { IsInMember = true }, (on, to, with) =>
             to == address ? new LocalChannel(on, server, Open(on, to, with), with.LocalProgress) : Open(on, to, with));
 
     /// <summary>How many requests this Clerk has retried, at the same or another server. For metrics.</summary>

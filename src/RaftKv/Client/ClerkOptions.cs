@@ -42,6 +42,12 @@ public sealed record ClerkOptions
     /// <summary>Whether this is the Clerk of a member's etcd API.</summary>
     internal bool IsEtcdApi { get; init; }
 
+    /// <summary>Whether this is a member's own Clerk. With TLS, its certificate must prove that.</summary>
+    internal bool IsInMember { get; init; }
+
+    /// <summary>The user as which the Clerk logs in; <see langword="null"/>: that of its certificate.</summary>
+    internal Wire.Login? Login { get; init; }
+
     /// <summary>Whether the Clerk closes an unused session instead of keeping it alive.</summary>
     internal bool ClosesIdleSessions { get; init; }
 
@@ -154,6 +160,8 @@ public sealed record ClerkOptions
         Incarnation = Incarnation,
         Trust = Trust,
         IsEtcdApi = IsEtcdApi,
+        IsInMember = IsInMember,
+        Login = Login,
         ProgressInterval = AttemptTimeout / 4,
     };
 }

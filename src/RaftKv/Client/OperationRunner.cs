@@ -98,8 +98,9 @@ internal sealed class OperationRunner(
         }
 
         Assertions.OnLoop(platform.Loop);
-        operation.Trace?.SetStatus(
-            ending.Failure is null ? ActivityStatusCode.Ok : ActivityStatusCode.Error, ending.Failure?.Message).Stop();
+        // The message of a failure names the key, which may be a session's id.
+        var status = ending.Failure is null ? ActivityStatusCode.Ok : ActivityStatusCode.Error;
+        operation.Trace?.SetStatus(status, ending.Failure?.GetType().Name).Stop();
         switch (ending.Failure)
         {
             case null:

@@ -27,7 +27,7 @@ public static class RepairSnapshot
         NodePlatform platform, ClerkOptions options, Member self, ulong founding)
     {
         // The address of a member may have gone to another cluster of the same name.
-        options = options with { Founding = () => founding };
+        options = options with { Founding = () => founding, IsInMember = true };
         await using var clerk = new Clerk(platform, options);
         var now = (await clerk.GetMembersAsync()).Configuration;
         if ((founding != 0 && founding != now.Founding) || now.Find(self.Id)?.Address != self.Address)

@@ -168,6 +168,10 @@ internal sealed class StoreSalvage
     {
         await ReadSnapshotAsync(_disk, _snapshot, store);
         StoredState.Apply(_log.Entries, store);
+        // A lost entry may have turned authentication on.
+        if (StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span) is { } users
+            && users.Users.Any(user => user.Name == Access.Root && user.Roles.Contains(Access.Root)))
+            StoredUsers.SetEnabled(store, users, isEnabled: true);
     }
 
     private async Task CopyAsync(string name)

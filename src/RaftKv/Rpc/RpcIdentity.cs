@@ -41,6 +41,12 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
     /// <summary>See <see cref="Hello.IsEtcdApi"/>.</summary>
     public bool IsEtcdApi { get; init; }
 
+    /// <summary>See <see cref="Hello.IsInMember"/>.</summary>
+    public bool IsInMember { get; init; }
+
+    /// <summary>See <see cref="Hello.Login"/>.</summary>
+    public Login? Login { get; init; }
+
     /// <summary>See <see cref="Hello.ProgressInterval"/>.</summary>
     public TimeSpan ProgressInterval { get; init; }
 
@@ -71,6 +77,8 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
         IsSharded = IsSharded,
         HasOwnStateMachine = HasOwnStateMachine == true,
         IsEtcdApi = IsEtcdApi,
+        IsInMember = IsInMember,
+        Login = Login,
         ProgressInterval = ProgressInterval,
         MemoryBytes = MemoryBytes,
         StartedAt = StartedAt,

@@ -29,7 +29,20 @@ internal sealed class RpcReply : IClientFlow
     /// <summary>Whether the client has introduced itself as the etcd API of a member.</summary>
     public bool IsToEtcdApi => _connection is { IsEtcdApi: true };
 
-    /// <summary>The name in the client's certificate; <see langword="null"/> if it has none.</summary>
+    /// <inheritdoc cref="RpcServerConnection.IsUnproven"/>
+    public bool IsUnproven => _connection is { IsUnproven: true };
+
+    /// <summary>Whether the client may be inside a member of a release that cannot say so.</summary>
+    public bool MayBeInOldMember =>
+        _connection is { IsUnproven: true, NewestVersion: < ProtocolVersions.WithMemberClients };
+
+    /// <inheritdoc cref="RpcServerConnection.Login"/>
+    public LoginCheck? Login => _connection?.Login;
+
+    /// <summary>Whether the client has logged in as root at a server that cannot learn the present users.</summary>
+    public bool IsLastKnownRoot { get; set; }
+
+    /// <summary>The name of the client's login or certificate; <see langword="null"/> if it has none.</summary>
     public string? ClientName => _connection?.PeerName;
 
     /// <summary>
@@ -66,6 +79,31 @@ internal sealed class RpcReply : IClientFlow
     public Task? Congestion() => _connection is { IsCongested: true } connection && !_isQueued
         ? connection.CountWhileAsync(connection.ReplyQueue.DrainAsync(), _memoryBytes)
         : null;
+
+    /// <summary>Waits for the check of the <see cref="Login"/>, and counts the request's memory meanwhile.</summary>
+    /// <param name="hash">The stored hash of the password.</param>
+    /// <param name="check">Compares the password with it. The token ends with the connection.</param>
+    public async ValueTask<bool> CheckLoginAsync(object? hash, Func<CancellationToken, Task<bool>> check)
+    {
+        if (_connection is not { IsClosed: false, Login: { } login } connection)
+            return false;
+        var matches = login.MatchesAsync(hash, CheckAsync);
+        if (!matches.IsCompleted)
+            await connection.CountWhileAsync(matches, _memoryBytes);
+        return await matches;
+
+        async Task<bool> CheckAsync()
+        {
+            try
+            {
+                return await check(connection.Closing);
+            }
+            catch (OperationCanceledException)
+            {
+                return false;
+            }
+        }
+    }
 
     /// <summary>Enters the <see cref="ReplyQueue"/>, if it is not in it yet. Sending the response leaves it.</summary>
     /// <returns>The wait for the front of the queue; <see langword="null"/> if the request is there.</returns>

@@ -50,6 +50,7 @@ public sealed class ShardHost : IDisposable
             Incarnation = () => Node.Incarnation,
             Group = controller.Group,
             Endpoints = endpoints,
+            IsInMember = true,
             Trust = _trust,
             AttemptTimeout = _interval,
             OperationTimeout = 4 * _interval,

@@ -38,6 +38,12 @@ internal sealed record Hello(
     /// <summary>Whether the dialler forwards the calls of a member's etcd API.</summary>
     public bool IsEtcdApi { get; init; }
 
+    /// <summary>Whether the dialler is a client inside a member.</summary>
+    public bool IsInMember { get; init; }
+
+    /// <summary>The user as which a client logs in; <see langword="null"/>: that of its certificate.</summary>
+    public Login? Login { get; init; }
+
     /// <summary>How often a client wants a <see cref="ProgressReport"/>; zero: never.</summary>
     public TimeSpan ProgressInterval { get; init; }
 
@@ -60,6 +66,9 @@ internal sealed record Hello(
             OwnStateMachine = HasOwnStateMachine,
             Life = Incarnation,
             EtcdApi = IsEtcdApi,
+            Member = IsInMember,
+            User = Login?.User ?? "",
+            Password = Login?.Password ?? "",
             StartedAt = StartedAt,
             ProgressMs = uint.CreateSaturating(Math.Ceiling(ProgressInterval.TotalMilliseconds)),
         });
@@ -91,6 +100,8 @@ internal sealed record Hello(
                 HasOwnStateMachine = parsed.OwnStateMachine,
                 Incarnation = parsed.Life,
                 IsEtcdApi = parsed.EtcdApi,
+                IsInMember = parsed.Member,
+                Login = parsed.User.Length > 0 ? new Login(parsed.User, parsed.Password) : null,
                 StartedAt = parsed.StartedAt,
                 ProgressInterval = TimeSpan.FromMilliseconds(parsed.ProgressMs),
             };

@@ -100,6 +100,54 @@ public sealed class CertificateChangeTests : IDisposable
         Assert.Contains(problem ?? "", credentials.Problem ?? "");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_node_takes_no_certificate_with_which_a_handshake_fails(bool isForMembers)
+    {
+        var (credentials, files) = Start(days: 100, isForMembers);
+        _company.Issue("next.node", "nodes", signer: "others");
+        Install("next.node", files);
+        Assert.Equal("CN=first.node", SubjectOf(credentials));
+        Assert.Contains($"a handshake with {files.CertFile} fails", credentials.Problem);
+    }
+
+    [Theory]
+    [InlineData("nodes", null)]
+    [InlineData("others", "a handshake that dials a member")]
+    public void Each_of_two_certificates_is_tried_only_in_its_own_role(string signer, string? problem)
+    {
+        _company.Issue("nodes", null);
+        _company.Issue("others", null);
+        foreach (var step in (string[])["first", "next"])
+        {
+            _company.Issue($"{step}.node", "nodes", usage: ServerAuth);
+            _company.Issue($"{step}.dial", "nodes", usage: ClientAuth, signer: step == "next" ? signer : null);
+        }
+
+        var dial = _company.Files("nodes", "first.dial");
+        var files = _company.Files("nodes", "first.node") with { DialCertFile = dial.CertFile, DialKeyFile = dial.KeyFile };
+        var credentials = new TlsCredentials(files, NullLogger.Instance, isNode: true) { IsForMembers = true };
+        Install("next.node", files);
+        Install("next.dial", dial);
+        Assert.Equal(problem is null ? "CN=next.node" : "CN=first.node", SubjectOf(credentials));
+        Assert.Contains(problem ?? "", credentials.Problem ?? "");
+    }
+
+    [Fact]
+    public void A_faulty_renewal_does_not_keep_the_old_authority_of_the_clients()
+    {
+        using var first = new TestCertificates();
+        using var next = new TestCertificates();
+        var credentials = new TlsCredentials(first.Nodes, NullLogger.Instance, isNode: true) { IsForMembers = true };
+        var before = credentials.Current();
+        first.ReplaceBy(next);
+        var after = credentials.Current();
+        Assert.Equal(before.Own!.TargetCertificate, after.Own!.TargetCertificate);
+        Assert.NotEqual(before.Anchors.Clients[0].Thumbprint, after.Anchors.Clients[0].Thumbprint);
+        Assert.NotNull(credentials.Problem);
+    }
+
     [Fact]
     public void A_node_keeps_its_certificate_while_the_file_is_empty()
     {

@@ -19,12 +19,14 @@ internal sealed class CompanyCertificates : IDisposable
     /// <param name="signer">The CA that really signs, if it is not the issuer.</param>
     /// <param name="usage">The only extended key usage; <see langword="null"/> for all.</param>
     /// <param name="host">The address that it names; <see langword="null"/>: 127.0.0.1.</param>
+    /// <param name="subject">Its common name; <see langword="null"/>: the short name.</param>
+    /// <param name="life">The time until it expires, instead of the days.</param>
     public void Issue(
         string name, string? issuer, int days = 100, string? editionOf = null, string? signer = null,
-        string? usage = null, string? host = null)
+        string? usage = null, string? host = null, string? subject = null, TimeSpan? life = null)
     {
         var key = editionOf is null ? ECDsa.Create(ECCurve.NamedCurves.nistP256) : _issued[editionOf].Key;
-        var request = new CertificateRequest($"CN={editionOf ?? name}", key, HashAlgorithmName.SHA256);
+        var request = new CertificateRequest($"CN={subject ?? editionOf ?? name}", key, HashAlgorithmName.SHA256);
         request.CertificateExtensions.Add(new X509BasicConstraintsExtension(!name.Contains('.'), false, 0, true));
         if (usage is not null)
             request.CertificateExtensions.Add(new X509EnhancedKeyUsageExtension([new Oid(usage)], false));
@@ -34,7 +36,8 @@ internal sealed class CompanyCertificates : IDisposable
         var certificate = request.Create(
             issuer is null ? request.SubjectName : _issued[issuer].Certificate.SubjectName,
             X509SignatureGenerator.CreateForECDsa(issuer is null ? key : _issued[signer ?? issuer].Key),
-            DateTimeOffset.UtcNow.AddDays(-10), DateTimeOffset.UtcNow.AddDays(days), [1, (byte)_issued.Count]);
+            DateTimeOffset.UtcNow.AddDays(-10), DateTimeOffset.UtcNow + (life ?? TimeSpan.FromDays(days)),
+            [1, (byte)_issued.Count]);
         _issued[name] = (certificate, key);
     }
 

@@ -154,11 +154,13 @@ public sealed class NodeHealthTests : IDisposable
     [InlineData("0.0.0.0", "", true)]
     [InlineData("0.0.0.0", "client-ca.crt", false)]
     [InlineData("127.0.0.1", "", false)]
-    public void A_port_that_is_open_to_clients_without_certificates_gets_a_warning(
-        string etcdAddress, string clientCaFile, bool warns)
+    public void A_port_that_is_open_to_clients_without_certificates_is_refused(
+        string etcdAddress, string clientCaFile, bool isRefused)
     {
         (_options.EtcdAddress, _options.CaFile, _options.ClientCaFile) = (etcdAddress, "ca.crt", clientCaFile);
-        Assert.Equal(warns, _options.AnonymousClientsWarning() is not null);
+        Assert.Equal(isRefused, _options.PlaintextProblem()?.Contains("ClientCaFile", StringComparison.Ordinal) == true);
+        _options.AllowPlaintext = true;
+        Assert.Null(_options.PlaintextProblem());
     }
 
     [Theory]

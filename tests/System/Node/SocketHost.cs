@@ -14,10 +14,11 @@ namespace RaftKv.SystemTests.Node;
 internal sealed class SocketHost : IDisposable
 {
     public SocketHost(
-        int maxUnsentBytes = 1 << 26, int? highestHandle = null, TlsOptions? tls = null, int handshakeSeconds = 180)
+        int maxUnsentBytes = 1 << 26, int? highestHandle = null, TlsOptions? tls = null, int handshakeSeconds = 180,
+        bool isNode = false)
     {
         Loop = new LoopThread("socket test", Failures.Enqueue);
-        var credentials = tls is null ? null : new TlsCredentials(tls, Log);
+        var credentials = tls is null ? null : new TlsCredentials(tls, Log, isNode);
         Network = new SocketNetwork(Loop, Log, maxUnsentBytes, highestHandle, credentials)
         {
             PeerTimeout = TimeSpan.FromSeconds(handshakeSeconds),

@@ -63,6 +63,37 @@ public sealed class TrustAnchorTests : IDisposable
             Assert.Contains(expected, verdict, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("nodes namesake", "a.twin", "member")]
+    [InlineData("namesake nodes", "a.twin", "member")]
+    [InlineData("namesake nodes", "a.node", "member")]
+    [InlineData("lapsed nodes", "a.node", "member")]
+    [InlineData("lapsed nodes", "a.node lapsed", "member")]
+    [InlineData("top", "a.node lapsed nodes", "member")]
+    [InlineData("nodes", "a.stranger", "is refused")]
+    [InlineData("nodes impostor", "a.client", "client")]
+    [InlineData("top impostor", "a.client renewed", "client")]
+    [InlineData("top impostor", "a.colleague team clients", "client")]
+    [InlineData("top impostor", "an.orphan old renewed", "is refused")]
+    [InlineData("nodes", "a.jack", "client")]
+    [InlineData("nodes", "a.server", "is refused")]
+    [InlineData("nodes", "a.newcomer second cross", "member")]
+    public Task A_node_tries_each_authority_of_a_name(string caFile, string shown, string expected)
+    {
+        _company.Issue("namesake", null, subject: "nodes");
+        _company.Issue("a.twin", "namesake");
+        _company.Issue("lapsed", "top", days: -1, editionOf: "nodes");
+        _company.Issue("unknown", null, subject: "nodes");
+        _company.Issue("a.stranger", "unknown");
+        _company.Issue("impostor", null, subject: "clients");
+        _company.Issue("a.jack", "clients", usage: "2.5.29.37.0");
+        _company.Issue("a.server", "clients", usage: CertificateFit.ServerAuth);
+        _company.Issue("second", null);
+        _company.Issue("cross", "nodes", editionOf: "second");
+        _company.Issue("a.newcomer", "second");
+        return A_node_judges_a_peer(caFile, shown, expected);
+    }
+
     [Fact]
     public async Task A_node_takes_no_client_for_the_server_that_it_dials()
     {
@@ -89,7 +120,8 @@ public sealed class TrustAnchorTests : IDisposable
         _company.Issue("short", "top", days: 5);
         _company.Issue("a.late", "short");
         var files = _company.Files("short old", "a.late", "team");
-        var (file, at) = new TlsCredentials(files, NullLogger.Instance, isNode: true).Current().FirstExpiry!.Value;
+        var credentials = new TlsCredentials(files, NullLogger.Instance, isNode: true);
+        var (file, at) = credentials.Current().Ends.MinBy(e => e.At)!;
         Assert.Equal((files.CaFile, 4), (file, (at - DateTimeOffset.UtcNow).Days));
     }
 

@@ -15,6 +15,8 @@ internal static class MajorityAdvice
     /// <returns>The advice; <see langword="null"/> if a majority of the voters answers in each group.</returns>
     public static async Task<string?> FindAsync(ClientOptions options, ParseResult parsed)
     {
+        if (options.HasExpiredCertificate)
+            return null;
         var status = new StoreStatus();
         await using var clerk = options.ConnectOnce(parsed, options.Addresses(parsed), _longestWait);
         await status.AskAsync(clerk, CancellationToken.None);

@@ -24,7 +24,7 @@ internal static class StatusCommand
             if (report.Problem() is not { } problem)
                 return ExitCode.Good;
             await parsed.InvocationConfiguration.Error.WriteLineAsync(problem);
-            if (!report.HasMajority && !report.AllRefuse)
+            if (!report.HasMajority && !report.AllRefuse && !options.HasExpiredCertificate)
                 await parsed.InvocationConfiguration.Error.WriteLineAsync(report.AdviceWithoutMajority);
             return ExitCode.Failed;
         });

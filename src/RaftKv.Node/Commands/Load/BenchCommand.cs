@@ -28,7 +28,7 @@ internal static class BenchCommand
         var command = new Command("bench", "Measure operations per second and their latency.")
         {
             operation, clients, value, seconds, options.Endpoints, options.Data, options.Cluster, options.Timeout,
-            options.CaFile, options.CertFile, options.KeyFile, options.AddressFile,
+            options.CaFile, options.CertFile, options.KeyFile, options.User, options.AddressFile,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {

@@ -53,7 +53,7 @@ internal static class SnapshotCommand
         var command = new AdministrationCommand("save", "Back up all keys and values, of all shards, in one file.")
         {
             target, keep, options.Endpoints, options.Data, options.Cluster, options.Timeout, options.Group,
-            options.CaFile, options.CertFile, options.KeyFile, options.AddressFile,
+            options.CaFile, options.CertFile, options.KeyFile, options.User, options.AddressFile,
         };
         command.SetAction(async (parsed, cancellationToken) =>
         {

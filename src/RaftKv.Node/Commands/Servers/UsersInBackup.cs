@@ -24,6 +24,8 @@ internal static class UsersInBackup
         yield return string.Create(
             CultureInfo.InvariantCulture,
             $"  users     {users.Users.Count} users, {users.Roles.Count} roles, authentication is {state}");
+        if (users.Enabled)
+            yield return "A restore brings back the users and passwords of that time, also those deleted since.";
 
         var lockedOut = RestoredUsers.LockedOut(users).ToList();
         foreach (var name in lockedOut.Select(user => (KvKey)user.Name))

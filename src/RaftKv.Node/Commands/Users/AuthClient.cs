@@ -41,6 +41,9 @@ internal sealed class AuthClient : IDisposable
         _http.DefaultRequestHeaders.TE.ParseAdd("trailers");
     }
 
+    /// <summary>The name in the client's certificate; <see langword="null"/> if it has none.</summary>
+    public string? CertificateName => _handshake?.OwnName;
+
     /// <summary>Makes the later calls as this user, instead of the one in the certificate.</summary>
     public async Task LogInAsync(string user, string password)
     {

@@ -1,3 +1,4 @@
+using System.Text;
 using RaftKv.Node.Startup;
 using Spectre.Console;
 
@@ -19,12 +20,22 @@ internal static class PasswordInput
 
     private static string Ask(string question)
     {
-        var password = Console.IsInputRedirected ? Console.In.ReadLine() : Prompt(question);
+        var password = Console.IsInputRedirected ? ReadLine() : Prompt(question);
         if (string.IsNullOrEmpty(password))
             throw new UsageException("Standard input has no password. Give each one on a line of its own.");
         if (password.Contains('\uFFFD', StringComparison.Ordinal))
             throw new UsageException("The password is not UTF-8.");
         return password;
+    }
+
+    /// <summary>Reads no further than the line, because a value or a job may need the rest of the input.</summary>
+    private static string ReadLine()
+    {
+        using var input = Console.OpenStandardInput();
+        var line = new List<byte>();
+        while (input.ReadByte() is >= 0 and not '\n' and var next)
+            line.Add((byte)next);
+        return Encoding.UTF8.GetString([.. line]).TrimStart('\uFEFF').TrimEnd('\r');
     }
 
     private static string Prompt(string question)

@@ -24,7 +24,6 @@ internal static class RoleCommand
         var prefix = new Option<bool>("--prefix") { Description = "All keys that begin with KEY." };
         return new Command("role", "Manage roles and their permissions.")
         {
-            calls.Login,
             calls.Change(
                 new("add", "Add a role without permissions.") { role }, "RoleAdd",
                 parsed => new AuthRoleAddRequest { Name = parsed.GetValue(role) }, "The role is added."),

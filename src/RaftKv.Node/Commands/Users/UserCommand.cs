@@ -13,7 +13,6 @@ internal static class UserCommand
         var noPassword = new Option<bool>("--no-password") { Description = "The user logs in by a certificate only." };
         return new Command("user", "Manage users. The nodes need an etcd port; --endpoints may be its URL.")
         {
-            calls.Login,
             calls.Change(
                 new("add", "Add a user. Asks for the password, or reads it from standard input.") { name, noPassword },
                 "UserAdd", Addition, "The user is added."),

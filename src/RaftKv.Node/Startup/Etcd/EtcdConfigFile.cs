@@ -102,7 +102,9 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
         }
         catch (YamlException problem)
         {
-            throw new UsageException($"Line {problem.Start.Line} of {file} is not valid YAML: {problem.Message}");
+            // The range of a tab's error begins with the mapping that contains it.
+            var line = problem.Message.Contains("tab", StringComparison.Ordinal) ? problem.End.Line : problem.Start.Line;
+            throw new UsageException($"Line {line} of {file} is not valid YAML: {problem.Message}");
         }
         catch (Exception failure) when (
             failure is IOException or UnauthorizedAccessException or InvalidOperationException or ArgumentException

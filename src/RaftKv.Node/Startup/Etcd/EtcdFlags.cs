@@ -34,6 +34,11 @@ internal static class EtcdFlags
         .. Used("max-txn-ops#=128", "The most operations in a transaction; at most 10,000."),
         .. Used("+watch-progress-notify-interval~=0s", "How often idle watches get their progress. 0s: 5 seconds."),
         .. Used("auth-token-ttl#=0", "Seconds after its last use at which a token ends. 0: an hour."),
+        .. Used(
+            "auth-token=simple",
+            "With `jwt`, a token ends `ttl=` after its login, or 5 minutes. The cluster signs it, not `priv-key`."),
+        .. Used("bcrypt-cost#=10", "The work for the hash of a new password; from 10 to 16."),
+        .. Used("enable-grpc-gateway?=true", "Serve calls in JSON, too."),
         .. Used("cert-file key-file", "The certificate for clients at https URLs, and its key."),
         .. Used("trusted-ca-file", "The CA of the clients. With it, each needs a certificate."),
         .. Used("client-cert-auth?=false", "The name in a client's certificate is its user."),
@@ -80,10 +85,7 @@ internal static class EtcdFlags
         .. Logged(
             "experimental-enable-lease-checkpoint? experimental-enable-lease-checkpoint-persist?",
             "The log always has the time of each lease, to within a tenth of its TTL or a second."),
-        .. Logged("auth-token bcrypt-cost#", "RaftKv has its own tokens and password hashes."),
-        .. Logged(
-            "enable-grpc-gateway? client-cert-file client-key-file cors",
-            "JSON is always served, without a gateway and without CORS headers."),
+        .. Logged("client-cert-file client-key-file cors", "JSON is served without a gateway and without CORS headers."),
         .. Logged(
             "+peer-skip-client-san-verification?",
             "A member's certificate must name the host in its peer URL, not the address from which it dials."),

@@ -53,7 +53,11 @@ internal sealed class EtcdSettings
         if (flags.Items("initial-advertise-peer-urls").Length > 1)
             flags.Warn($"A member has one peer URL. The others reach this one at {cluster.Url}.");
         Options = Translate(cluster, directory);
-        TokenTtl = TimeSpan.FromSeconds(Math.Min(flags.Number("auth-token-ttl", 0, long.MaxValue), int.MaxValue));
+        var idle = TimeSpan.FromSeconds(Math.Min(flags.Number("auth-token-ttl", 0, long.MaxValue), int.MaxValue));
+        var life = AuthTokenFlag.FixedLife(flags);
+        (TokenTtl, TokensHaveFixedLife) = (life ?? idle, life is not null);
+        PasswordCost = (int)Math.Max(flags.Number("bcrypt-cost", 0, 16), RaftKv.Etcd.PasswordHasher.LeastCost);
+        ServesJson = flags.IsOn("enable-grpc-gateway");
         ProgressInterval = ReadProgressInterval();
     }
 
@@ -78,6 +82,13 @@ internal sealed class EtcdSettings
 
     /// <summary>How long a token outlives its last use; zero: the default.</summary>
     public TimeSpan TokenTtl { get; }
+
+    /// <summary>Whether <see cref="TokenTtl"/> counts from the login instead.</summary>
+    public bool TokensHaveFixedLife { get; }
+
+    public int PasswordCost { get; }
+
+    public bool ServesJson { get; }
 
     /// <summary>How often idle watches get their progress; zero: the default.</summary>
     public TimeSpan ProgressInterval { get; }

@@ -22,9 +22,6 @@ internal static partial class NodeLog
     [LoggerMessage(3, LogLevel.Critical, "stopped: {Reason}")]
     public static partial void StoppedBy(ILogger logger, string reason);
 
-    [LoggerMessage(EventId = 20, Message = "{Expiry}")]
-    public static partial void Certificate(ILogger logger, LogLevel level, string expiry);
-
     [LoggerMessage(21, LogLevel.Warning, "{Remark}")]
     public static partial void Remark(ILogger logger, string remark);
 

@@ -83,21 +83,10 @@ internal sealed class NodeOptions : ServerSettings
     public void UseTls(TlsOptions tls) =>
         (CaFile, CertFile, KeyFile, ClientCaFile) = (tls.CaFile, tls.CertFile, tls.KeyFile, tls.ClientCaFile);
 
-    /// <summary>Why the node must not listen without TLS; <see langword="null"/> if it may.</summary>
-    public string? PlaintextProblem()
-    {
-        if (CaFile.Length > 0 || AllowPlaintext || ExposedAddress() is not { } address)
-            return null;
-        return $"Other machines can reach {address}, and without TLS everybody there could read and change everything. "
-            + "Give CaFile, CertFile and KeyFile (`certs` makes them), or set AllowPlaintext to true "
-            + "(--allow-plaintext true) on a network that you trust.";
-    }
-
-    /// <summary>A warning if TLS lets in clients of other machines without a certificate.</summary>
-    public string? AnonymousClientsWarning() =>
-        CaFile.Length > 0 && ClientCaFile.Length == 0 && ExposedAddress() is { } address
-            ? "ClientCaFile is not set, so clients need no certificate. Unless users are enabled, everybody who "
-                + $"reaches {address} can read and change everything"
+    /// <summary>Why the node must not listen at its addresses; <see langword="null"/> if it may.</summary>
+    public string? PlaintextProblem() =>
+        (OpenPortProblem(ListensAt()) ?? (Etcd() is { } etcd ? OpenPortProblem($"{etcd.EndPoint}") : null)) is { } open
+            ? $"{open} The flag is --allow-plaintext true."
             : null;
 
     /// <summary>The options of the etcd v3 API; <see langword="null"/> if it is off.</summary>
@@ -152,14 +141,5 @@ internal sealed class NodeOptions : ServerSettings
             yield return new(nameof(HttpAddress), $"must be an IP address, but is '{HttpAddress}'.");
         if (!IPAddress.TryParse(EtcdAddress, out _))
             yield return new(nameof(EtcdAddress), $"must be an IP address, but is '{EtcdAddress}'.");
-    }
-
-    /// <summary>An address of the store that other machines can reach.</summary>
-    private string? ExposedAddress()
-    {
-        var address = ListensAt();
-        if (EtcdPort != 0 && HostPort.Parse(address).IsLoopback)
-            address = $"{Etcd()!.EndPoint}";
-        return HostPort.Parse(address).IsLoopback ? null : address;
     }
 }

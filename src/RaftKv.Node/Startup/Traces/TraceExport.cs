@@ -13,6 +13,7 @@ namespace RaftKv.Node.Startup;
 /// </summary>
 internal static class TraceExport
 {
+    private const string Prefix = "OTEL_EXPORTER_OTLP_";
     private const string Endpoint = "OTEL_EXPORTER_OTLP_ENDPOINT";
     private const string Protocol = "OTEL_EXPORTER_OTLP_PROTOCOL";
     private const string Headers = "OTEL_EXPORTER_OTLP_HEADERS";
@@ -24,6 +25,11 @@ internal static class TraceExport
     private const string Sampler = "OTEL_TRACES_SAMPLER";
     private const string SamplerRatio = "OTEL_TRACES_SAMPLER_ARG";
     private const int DefaultTimeoutMs = 10_000;
+
+    private static readonly string[] _withoutOption = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY", "COMPRESSION"];
+
+    /// <summary>How long a program waits at its end for a collector that does not answer.</summary>
+    private static readonly TimeSpan _longestEnd = TimeSpan.FromSeconds(2);
 
     private static readonly string[] _samplers =
     [
@@ -41,7 +47,7 @@ internal static class TraceExport
             return null;
         if (!Uri.TryCreate(endpoint, UriKind.Absolute, out var url) || url.Scheme is not ("http" or "https"))
             warn($"{variable} must be a URL such as http://collector:4317. No traces are sent.");
-        else if (InForce(TracesProtocol, Protocol) is (var name, not ("grpc" or "http/protobuf")))
+        else if (ProtocolInForce() is (var name, not ("grpc" or "http/protobuf")))
             warn($"{name} must be grpc or http/protobuf. No traces are sent.");
         else
             return TryBuild(warn);
@@ -53,17 +59,27 @@ internal static class TraceExport
         : Variables.Read(forAll) is { } common ? (forAll, common.Trim())
         : null;
 
+    private static (string Variable, string Value)? ProtocolInForce() =>
+        InForce(TracesProtocol, Protocol) is var (variable, value) ? (variable, value.ToLowerInvariant()) : null;
+
     // A method of its own, so that the libraries are loaded only if they are needed.
-    private static TracerProvider? TryBuild(Action<string> warn)
+    private static Export? TryBuild(Action<string> warn)
     {
         try
         {
+            // The library takes these only from the general variables, when it creates the options.
+            var replaced = _withoutOption.Where(name => Variables.Read(Prefix + "TRACES_" + name) is not null)
+                .ToDictionary(name => name, name => Variables.Read(Prefix + name));
+            foreach (var name in replaced.Keys)
+                Environment.SetEnvironmentVariable(Prefix + name, Variables.Read(Prefix + "TRACES_" + name));
             var options = new OtlpExporterOptions();
+            foreach (var (name, general) in replaced)
+                Environment.SetEnvironmentVariable(Prefix + name, general);
             Override(options);
             options.TimeoutMilliseconds = ReadTimeout(warn);
             CheckSampler(warn);
             if (TraceExporter.TryCreate(options, warn) is { } exporter)
-                return Build(exporter);
+                return new Export(Build(exporter), warn);
             var variable = InForce(TracesHeaders, Headers)?.Variable;
             warn($"{variable} must have the form name=value,name=value, with each name once. No traces are sent.");
         }
@@ -124,10 +140,22 @@ internal static class TraceExport
         // The exporter appends no path to an endpoint that is set here, as the specification demands for this one.
         if (Variables.Read(TracesEndpoint) is { } endpoint)
             options.Endpoint = new Uri(endpoint);
-        if (InForce(TracesProtocol, Protocol) is var (_, protocol))
+        if (ProtocolInForce() is var (_, protocol))
             options.Protocol = protocol == "grpc" ? OtlpExportProtocol.Grpc : OtlpExportProtocol.HttpProtobuf;
         else if (options.Endpoint.AbsolutePath.EndsWith("/v1/traces", StringComparison.Ordinal))
             options.Protocol = OtlpExportProtocol.HttpProtobuf;
         options.Headers = Variables.Read(TracesHeaders) ?? options.Headers;
+    }
+
+    private sealed class Export(TracerProvider provider, Action<string> warn) : IDisposable
+    {
+        public void Dispose()
+        {
+            // After a failure, the provider would wait for the same collector again.
+            if (provider.ForceFlush((int)_longestEnd.TotalMilliseconds))
+                provider.Dispose();
+            else
+                warn($"The last traces are dropped, because the collector has not taken them in {_longestEnd.Seconds} s.");
+        }
     }
 }

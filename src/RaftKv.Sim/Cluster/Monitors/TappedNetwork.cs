@@ -43,6 +43,8 @@ internal sealed class TappedNetwork(INetwork network, Func<IConnection, IFrameTa
 
         public bool MayBeServer => connection.MayBeServer;
 
+        public bool IsVerified => connection.IsVerified;
+
         public string? PeerName => connection.PeerName;
 
         public int UnsentBytes => connection.UnsentBytes;

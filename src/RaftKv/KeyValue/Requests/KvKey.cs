@@ -1,7 +1,10 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
+using System.Security.Cryptography;
 using System.Text;
+using System.Text.Unicode;
 using RaftKv.Consensus;
 
 namespace RaftKv.KeyValue;
@@ -112,6 +115,17 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
 
     /// <summary>Creates a key from the <see cref="SharedBytes"/> of another, without a copy.</summary>
     internal static KvKey Sharing(byte[] bytes) => new(bytes);
+
+    /// <summary>The key for any name. A name that is too long, or is no valid text, becomes its hash.</summary>
+    /// <remarks>No text has the bytes 0xFE and 0xFF, so no other name has such a key.</remarks>
+    internal static KvKey OfName(string prefix, string name, int longest)
+    {
+        KvKey start = prefix;
+        var bytes = new byte[Encoding.UTF8.GetByteCount(prefix + name)];
+        if (Utf8.FromUtf16(prefix + name, bytes, out _, out _, replaceInvalidSequences: false) != default)
+            return new KvKey([.. start.Span, 0xFE, .. SHA256.HashData(MemoryMarshal.AsBytes(name.AsSpan()))]);
+        return bytes.Length <= longest ? new KvKey(bytes) : new KvKey([.. start.Span, 0xFF, .. SHA256.HashData(bytes)]);
+    }
 
     /// <summary>Quotes the key for a message. A long key is shortened, and control characters are escaped.</summary>
     internal string Quoted(int longest = LongestQuoted)

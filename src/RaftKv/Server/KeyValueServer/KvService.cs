@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Wire;
@@ -6,8 +7,8 @@ namespace RaftKv.Server;
 
 /// <summary>Serves a store at the node's port: decodes a request, checks the permissions, and answers.</summary>
 internal sealed class KvService(
-    RaftNode node, KvStateMachine machine, CommandRouter router, ReadGate reads, LiveSettings settings,
-    OperationCounts operations, Func<IClientAccess?> rules) : IRpcService
+    RaftNode node, GroupId group, Raft raft, Referral referral, KvStateMachine machine, CommandRouter router,
+    ReadGate reads, LiveSettings settings, OperationCounts operations) : IRpcService
 {
     private readonly InternalKeyFilter _filter = new(machine);
     private readonly LargeReply _largeReply = new(reads, machine.Turns, node.Options.Rpc.MaxBodyBytes);
@@ -18,18 +19,35 @@ internal sealed class KvService(
         if (CommandCodec.Read(request.Body, mostOperations, out var command) is { } problem)
             // Every server would reject this command, so the client must not try the next one.
             reply.Send(new KvReply(problem.ToResult()));
+        else if (reply.Login is not null || reply.MayBeInOldMember)
+            LogInAndAnswer(command!, request.Body.ToArray(), reply);
         else
-            Answer(WithCaller(command!, request, reply), reply);
+            Answer(WithCaller(command!, request.Body, reply), reply);
+    }
+
+    // async void, so that an unexpected exception reaches the loop and is not lost in a task.
+    private async void LogInAndAnswer(KvCommand command, byte[] body, RpcReply reply)
+    {
+        if (await node.Callers.LogInAsync(group, reply, raft, referral) is not { } refusal)
+        {
+            Answer(WithCaller(command, body, reply), reply);
+            return;
+        }
+
+        operations.Add(command.Operation, refusal);
+        Audit(command.Request, refusal, reply);
+        reply.Send(refusal);
+        command.Trace?.Stop();
     }
 
     /// <summary>Adds the caller to a write, even while users are off, so that its session is safe later.</summary>
-    private KvCommand WithCaller(KvCommand command, in Frame frame, RpcReply caller)
+    private KvCommand WithCaller(KvCommand command, ReadOnlySpan<byte> body, RpcReply caller)
     {
-        if (caller.IsToMember || (command.Request.IsReadOnly && command.Consistency != ReadConsistency.Log))
+        if (IsExempt(caller) || (command.Request.IsReadOnly && command.Consistency != ReadConsistency.Log))
             return command;
         var name = caller.ClientName;
         var mayReadAll = AccessOf(caller) is not { } access || access.PermitsAdministration(name) == true;
-        var known = SessionCaller.Of(name, CommandCodec.RequestIn(frame.Body), mayReadAll);
+        var known = SessionCaller.Of(name, CommandCodec.RequestIn(body), mayReadAll);
         return command with { Parts = new CommandParts { Caller = known } };
     }
 
@@ -79,20 +97,21 @@ internal sealed class KvService(
             || !InternalKeys.AreReachedBy(request))
             return;
         var isDenied = answer.Status == KvStatus.Rejected;
-        var endsTokens = !isDenied && rules()?.EndsTokens(request) == true;
+        var endsTokens = !isDenied && node.Clients.Of(group)?.EndsTokens(request) == true;
         var call = endsTokens ? "Ending all tokens" : $"{request.Operation} of an internal key";
         node.Audit.Add(caller.Client, call, answer, isDenied);
     }
 
     /// <summary>The rules for a caller; <see langword="null"/> if it may do everything.</summary>
-    private IClientAccess? AccessOf(RpcReply caller) => caller.IsToMember ? null : rules();
+    private IClientAccess? AccessOf(RpcReply caller) => IsExempt(caller) ? null : node.Clients.Of(group);
+
+    private bool IsExempt(RpcReply caller) => node.Callers.IsExempt(group, caller);
 
     /// <summary>
-    /// Whether a caller may use the limits of the etcd API. Without TLS, every client passes for a member, so a node
-    /// without that API also asks how the caller has introduced itself.
+    /// Whether a caller may use the limits of the etcd API. Without TLS and users, every client passes for a
+    /// member, so a node without that API also asks how the caller has introduced itself.
     /// </summary>
-    private bool MayBeEtcdApi(RpcReply caller) =>
-        caller.IsToMember && (settings.HasEtcdApi || caller.IsToEtcdApi);
+    private bool MayBeEtcdApi(RpcReply caller) => IsExempt(caller) && (settings.HasEtcdApi || caller.IsToEtcdApi);
 
     /// <summary>Checks the permissions of a caller; <see langword="null"/> if it may make the request.</summary>
     private KvReply? RefusalOf(KvRequest request, RpcReply caller)

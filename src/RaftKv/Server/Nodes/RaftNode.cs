@@ -67,6 +67,8 @@ public sealed class RaftNode : IDisposable
             Follows = roles.IsLeader,
             Gone = (node, address) => roles.ReportGone(node, address, Links!),
         };
+        Callers = new CallerCheck(
+            Clients, () => Links.IsConnectedBelow(ProtocolVersions.WithMemberClients, roles.IsMember));
         RefusedServers = new RefusedServers(platform.Time);
         Rpc = new RpcServer(platform, self, options.ListenAddress ?? options.Address, options.Rpc)
         {
@@ -143,6 +145,8 @@ public sealed class RaftNode : IDisposable
 
     internal NodeAccess Clients { get; }
 
+    internal CallerCheck Callers { get; }
+
     internal bool HasEtcdApi { get; set; }
 
     internal RpcServer Rpc { get; }
@@ -152,8 +156,12 @@ public sealed class RaftNode : IDisposable
     internal PeerAdmission Peers => _peers;
 
     /// <summary>The identity with which this node asks other members. Other clusters of the name refuse it.</summary>
-    internal RpcIdentity AsClient =>
-        new(_options.ClusterId, NodeId.None) { PresentFounding = () => Founding, Incarnation = () => Incarnation };
+    internal RpcIdentity AsClient => new(_options.ClusterId, NodeId.None)
+    {
+        PresentFounding = () => Founding,
+        Incarnation = () => Incarnation,
+        IsInMember = true,
+    };
 
     internal NodeHealth Health { get; }
 

@@ -26,6 +26,9 @@ internal sealed class Access(User user, Dictionary<string, Role> roles, Action<K
     /// <summary>The name of the user.</summary>
     public string Name => user.Name;
 
+    /// <summary>False for the name in a certificate that no user has, or has any more.</summary>
+    public bool Exists { get; init; } = true;
+
     public bool IsAdministrator => user.Roles.Contains(Root);
 
     /// <summary>Whether the user may read a range of the etcd API, which never has internal keys.</summary>
@@ -34,7 +37,7 @@ internal sealed class Access(User user, Dictionary<string, Role> roles, Action<K
     /// <summary>Whether the user has the permissions for the keys that a request names.</summary>
     public bool Allows(KvRequest request)
     {
-        if (InternalKeys.AreReachedBy(request) && !IsAdministrator)
+        if (!Exists || (InternalKeys.AreReachedBy(request) && !IsAdministrator))
             return false;
         return request.Traits.Permission switch
         {

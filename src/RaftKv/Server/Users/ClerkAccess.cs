@@ -3,11 +3,16 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Applies the users and roles to clients that speak RaftKv's own protocol. The name in the client's certificate is its
-/// user.
+/// Applies the users and roles to clients that speak RaftKv's own protocol. A client's user is the name in its
+/// certificate, or that of its login.
 /// </summary>
-internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, UserRules rules) : IClientAccess
+internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, UserRules rules, UnconfirmedUsers own)
+    : IClientAccess
 {
+    // A refusal has no code, so the clients of other releases know these words.
+    private const string NoName = "a client needs a certificate with the name of its user";
+    private const string NoUser = "and there is no such user";
+
     /// <summary>The users and roles.</summary>
     public UserRules Rules => rules;
 
@@ -15,9 +20,15 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
 
     bool IClientAccess.MayDeny => rules.Current is not { Enabled: false };
 
-    bool IClientAccess.HasUsers => rules.Current?.Enabled ?? machine.State.Store.Find(UserRules.Key) is not null;
+    bool IClientAccess.HasUsers => rules.Current?.Enabled ?? own.MayBeEnabled;
+
+    bool IClientAccess.ChecksPasswords => true;
 
     bool IClientAccess.StaysUnknown => rules.StayUnknown;
+
+    /// <summary>Whether a refusal says that the client is no user at all.</summary>
+    public static bool DeniesEverything(string refusal) =>
+        refusal.Contains(NoName, StringComparison.Ordinal) || refusal.Contains(NoUser, StringComparison.Ordinal);
 
     /// <inheritdoc/>
     public bool? Permits(string? client, KvRequest request)
@@ -38,6 +49,10 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
     public bool? PermitsAdministration(string? client) =>
         Rules.Current is { } users ? !users.Enabled || Rules.AccessOf(client) is { IsAdministrator: true } : null;
 
+    Etcd.Protocol.User? IClientAccess.LastKnownUser(string name) => Rules.Current is null
+        ? own.Applied.Users.FirstOrDefault(user => user.Name == name)
+        : Rules.AccessOf(name)?.User;
+
     bool IClientAccess.MayList(string? client, long lease) => Permits(client, KvRequest.ReadLeases(lease)) == true;
 
     bool IClientAccess.IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) =>
@@ -51,9 +66,9 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
 
     string IClientAccess.WhyDenied(string? client, bool administers) => client switch
     {
-        null => "permission denied: a client needs a certificate with the name of its user as the common name (CN)",
-        _ when Rules.AccessOf(client) is null =>
-            $"permission denied: the certificate names '{client}', and there is no such user",
+        null => $"permission denied: {NoName} as the common name (CN), which needs TLS. Or give `raftkv` or `etcdctl` "
+            + "the option --user NAME. To let everybody in, run `auth disable`",
+        _ when Rules.AccessOf(client) is null => $"permission denied: the certificate names '{client}', {NoUser}",
         _ => $"permission denied for the user '{client}'{(administers ? $": this needs the role {Access.Root}" : "")}",
     };
 

@@ -39,6 +39,17 @@ internal static class StoredUsers
         return users.ToByteArray();
     }
 
+    /// <summary>Turns authentication on or off in a store that no cluster runs yet.</summary>
+    public static void SetEnabled(KvStateMachine store, UserStore users, bool isEnabled)
+    {
+        if (users.Enabled == isEnabled)
+            return;
+        users.Enabled = isEnabled;
+        var entry = store.State.Store.Find(UserRules.Key)!;
+        var item = store.Query(KvRequest.Scan(KvScan.Of(UserRules.Key))).Page!.Items[0];
+        store.State.Set(UserRules.Key, item with { Value = users.ToByteArray() }, entry.LastRecord);
+    }
+
     /// <summary>Finds the last value that can be read; <see langword="null"/> if the history has lost it.</summary>
     public static UserStore? FindLastReadable(KvStateMachine store)
     {

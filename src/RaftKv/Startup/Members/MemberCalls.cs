@@ -120,6 +120,7 @@ internal sealed class MemberCalls(NodePlatform platform, KvServerOptions options
         {
             ClusterId = options.ClusterId,
             Endpoints = [.. addresses],
+            IsInMember = true,
             Founding = () => founding,
             Incarnation = () => incarnation,
             OperationTimeout = Timeout,

@@ -29,6 +29,44 @@ public sealed class TokenTests
     }, tokenTtl: TimeSpan.FromSeconds(60));
 
     [Fact]
+    public void A_token_with_a_fixed_life_ends_although_it_is_used() => Run(async lab =>
+    {
+        var token = await lab.LogInAsync("root", RootPassword);
+        await Task.Delay(TimeSpan.FromSeconds(40), lab.Platform.Time);
+        Assert.Null(await lab.Begin(_get, token: token).End);
+        await Task.Delay(TimeSpan.FromSeconds(40), lab.Platform.Time);
+        Assert.Equal(GrpcStatus.Unauthenticated, (await lab.Begin(_get, token: token).End)?.Status);
+    }, tokenTtl: TimeSpan.FromSeconds(60), hasFixedLife: true);
+
+    [Theory]
+    [InlineData("bob")]
+    [InlineData("Bearer bob")]
+    public void A_token_may_follow_the_word_Bearer(string name) => Run(async lab =>
+    {
+        await lab.AsRootAsync(new AuthUserAddRequest { Name = name, Password = "p" });
+        await lab.AsRootAsync(new AuthUserGrantRoleRequest { User = name, Role = "root" });
+        var token = await lab.LogInAsync(name, "p");
+        Assert.Null(await lab.Begin(_get, token: token).End);
+        Assert.Null(await lab.Begin(_get, token: $"Bearer {token}").End);
+        Assert.NotNull(await lab.Begin(_get, token: $"Bearer {token}x").End);
+    });
+
+    [Fact]
+    public void The_certificate_of_a_deleted_user_uses_no_lease() => Run(async lab =>
+    {
+        await lab.AddUserAsync("eve");
+        Assert.Null(await lab.Begin(new LeaseGrantRequest { ID = 7, TTL = 60 }, "eve").End);
+        await lab.AsRootAsync(new AuthUserDeleteRequest { Name = "eve" });
+        Google.Protobuf.IMessage[] calls =
+        [
+            new LeaseGrantRequest { TTL = 60 }, new LeaseKeepAliveRequest { ID = 7 }, new LeaseLeasesRequest(),
+            new LeaseTimeToLiveRequest { ID = 7 }, new LeaseRevokeRequest { ID = 7 },
+        ];
+        foreach (var call in calls)
+            Assert.Equal(GrpcStatus.PermissionDenied, (await lab.Begin(call, "eve").End)?.Status);
+    });
+
+    [Fact]
     public void Root_ends_all_tokens_and_their_streams() => Run(async lab =>
     {
         var token = await lab.LogInAsync("root", RootPassword);

@@ -22,14 +22,14 @@ internal sealed class UsersLab
     private readonly LabCluster _cluster;
     private int _format = RecordedFormat.Newest;
 
-    private UsersLab(Rig rig, FakeLogger log, TimeSpan tokenTtl)
+    private UsersLab(Rig rig, FakeLogger log, TimeSpan tokenTtl, bool hasFixedLife)
     {
         Rig = rig;
         Log = log;
         _network = new CertifiedNetwork(Platform.Network);
         _cluster = new LabCluster(rig, 1)
         {
-            Etcd = new EtcdLimits { CertificatesLogIn = true, TokenTtl = tokenTtl },
+            Etcd = new EtcdLimits { CertificatesLogIn = true, TokenTtl = tokenTtl, TokensHaveFixedLife = hasFixedLife },
             Adapt = platform => platform with { Network = _network, Logging = log },
             Configure = Configure,
         };
@@ -48,16 +48,16 @@ internal sealed class UsersLab
 
     public EtcdServices Etcd => _cluster.EtcdOf(Server);
 
-    public static void Run(Func<UsersLab, Task> test, TimeSpan? tokenTtl = null) =>
-        Run(RecordedFormat.Newest, test, tokenTtl);
+    public static void Run(Func<UsersLab, Task> test, TimeSpan? tokenTtl = null, bool hasFixedLife = false) =>
+        Run(RecordedFormat.Newest, test, tokenTtl, hasFixedLife);
 
     /// <summary>Runs a test whose node records a format until its restart.</summary>
-    public static void Run(int format, Func<UsersLab, Task> test, TimeSpan? tokenTtl = null)
+    public static void Run(int format, Func<UsersLab, Task> test, TimeSpan? tokenTtl = null, bool hasFixedLife = false)
     {
         using var log = new FakeLogger();
         Rig.Run(async rig =>
         {
-            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl) { _format = format };
+            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl, hasFixedLife) { _format = format };
             await lab.StartAsync();
             await test(lab);
         });
@@ -162,6 +162,8 @@ internal sealed class UsersLab
         public string RemoteAddress => connection.RemoteAddress;
 
         public bool MayBeServer => user is null;
+
+        public bool IsVerified => true;
 
         public string? PeerName => user;
 

@@ -4,8 +4,8 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Decides what the clients of a node may do. Other members may do everything. So may everybody on a network that is
-/// not encrypted, because nobody has proved a name there.
+/// Decides what the clients of a node may do. Other members may do everything. On a network that is not
+/// encrypted, only the users of a store apply.
 /// </summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public interface IClientAccess
@@ -16,8 +16,11 @@ public interface IClientAccess
     /// <summary>False while it is certain that every client may do everything.</summary>
     internal bool MayDeny => true;
 
-    /// <summary>Whether users are enabled. Until that is known, whether the server's own state has any.</summary>
+    /// <summary>Whether users are enabled. Until that is known, whether the server's own data may say so.</summary>
     internal bool HasUsers => true;
+
+    /// <summary>Whether a client can prove its name with a password.</summary>
+    internal bool ChecksPasswords => false;
 
     /// <summary>Whether the server will never learn the permissions, because it has lost its files before.</summary>
     internal bool StaysUnknown => false;
@@ -44,6 +47,9 @@ public interface IClientAccess
     /// <param name="value">The value.</param>
     internal bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) => false;
 
+    /// <summary>A user as this server's own state has it; <see langword="null"/> if there is no such user.</summary>
+    internal Etcd.Protocol.User? LastKnownUser(string name) => null;
+
     /// <summary>Whether a client may get a list of all leases that contains this one.</summary>
     internal bool MayList(string? client, long lease) => true;
 
@@ -63,7 +69,8 @@ public interface IClientAccess
         false => new KvReply(KvStatus.Rejected, WhyDenied(client, administers)),
         null when StaysUnknown => new KvReply(
             KvStatus.NotLeader,
-            "this server has lost its files before it learned the users, so it accepts only the certificate of a node"),
+            "this server has lost its files before it learned the users, so it accepts only the certificate of a node, "
+            + "or root's password without TLS"),
         // Without a majority, the server never learns the users. A client would stay with a server that is Busy.
         null => new KvReply(KvStatus.NotLeader, "this server cannot check the permissions yet"),
     };

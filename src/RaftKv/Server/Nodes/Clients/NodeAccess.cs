@@ -34,6 +34,11 @@ internal sealed class NodeAccess(ClassPermissions? permissions)
         return _stores.GetValueOrDefault(GroupId.First) is { HasUsers: true } first ? first : users;
     }
 
+    /// <summary>Whether the users of a store apply in a group, or may do so.</summary>
+    public bool HasUsers(GroupId group) => Own is null
+        && (_stores.GetValueOrDefault(group) is { HasUsers: true } || Guard is { HasUsers: true }
+            || (group != GroupId.First && _stores.GetValueOrDefault(GroupId.First) is { HasUsers: true }));
+
     /// <summary>Applies the users of a store that starts.</summary>
     public void Add(GroupId group, IClientAccess users) => _stores[group] = users;
 

@@ -29,6 +29,11 @@ internal sealed class NodeMeter<TResult>
         Gauge("raftkv_connections", "Open connections of clients and other nodes.", () => node.Rpc.Accepted.Count);
         AddMemory();
         AddDisks();
+        AddCertificate();
+        if (node.Platform.LongestTurn is { } longest)
+            Gauge(
+                "raftkv_loop_turn_max_seconds", "Longest turn of the node's loop within the last one to two minutes.",
+                () => longest().TotalSeconds);
         ShareHistograms();
     }
 
@@ -79,11 +84,26 @@ internal sealed class NodeMeter<TResult>
         Counter(
             "raftkv_elections_started_total", "Elections that this node has started.", () => raft.ElectionsStarted);
         Counter("raftkv_elections_won_total", "Elections that this node has won.", () => raft.ElectionsWon);
+        Gauge("raftkv_voters", "Voters of the cluster, as this node knows them.", () => raft.Configuration.Voters.Count);
         Gauge("raftkv_term", "The newest term that this node knows.", () => raft.Term.Value);
         _meter.CreateObservableGauge(
             "raftkv_role",
             () => LabelNames<Role>.All.Select(role => Labelled(raft.Role == role.Value ? 1 : 0, "role", role.Label)),
             description: "1 for the role that this node has, 0 for the others.");
+    }
+
+    private void AddCertificate()
+    {
+        Add("raftkv_certificate_expiry_timestamp_seconds", "When the next certificate expires", expiry => expiry.At);
+        Add("raftkv_certificate_renewal_timestamp_seconds", "When it is due for renewal", expiry => expiry.Due);
+
+        void Add(string name, string description, Func<CertificateExpiry, DateTimeOffset> timeOf) =>
+            _meter.CreateObservableGauge(
+                name,
+                () => _node.Health.Certificate() is { } expiry
+                    ? [new Measurement<long>(timeOf(expiry).ToUnixTimeSeconds())]
+                    : Array.Empty<Measurement<long>>(),
+                description: $"{description}, in seconds since 1970.");
     }
 
     private void AddCondition()

@@ -1,0 +1,49 @@
+using RaftKv.Consensus;
+using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
+using RaftKv.Rpc;
+
+namespace RaftKv.Server;
+
+/// <summary>
+/// Finds out who calls at the node's port, and whether permissions apply to that caller. A port without verified
+/// certificates believes a caller that says it is a member, as etcd's peer port does.
+/// </summary>
+/// <param name="clients">The permissions of the groups.</param>
+/// <param name="hasOldMember">Whether a member is connected whose own clients cannot say that they are members.</param>
+internal sealed class CallerCheck(NodeAccess clients, Func<bool> hasOldMember)
+{
+    /// <summary>Compares a password with its hash, off the loop; <see langword="null"/>: this node cannot.</summary>
+    public Func<string, Password?, CancellationToken, Task<bool>>? MatchesPassword { get; set; }
+
+    /// <summary>Whether a caller may do everything in a group, as a member may.</summary>
+    public bool IsExempt(GroupId group, RpcReply caller) => caller.IsToMember
+        && (!caller.IsUnproven || caller.IsLastKnownRoot || !clients.HasUsers(group)
+            || (caller.MayBeInOldMember && hasOldMember()));
+
+    /// <summary>Checks the password of a caller that has given one. Call it before each request.</summary>
+    /// <returns>The answer to a caller that gets no further here; otherwise <see langword="null"/>.</returns>
+    public async ValueTask<KvReply?> LogInAsync(GroupId group, RpcReply caller, Raft raft, Referral referral)
+    {
+        if ((caller.Login is null && !caller.MayBeInOldMember) || IsExempt(group, caller))
+            return null;
+        // Only the leader is connected to all members that run.
+        if (caller.Login?.Login is not { } login)
+            return raft.Role == Consensus.Role.Leader ? null : referral.To(raft.Leader);
+        if (clients.Of(group) is not { HasUsers: true, ChecksPasswords: true } users)
+            return null;
+        if (MatchesPassword is not { } matches)
+            return new KvReply(KvStatus.Rejected, "permission denied: only a server with the etcd API checks passwords");
+
+        var isKnown = users.PermitsAdministration(login.User) is not null;
+        var user = users.LastKnownUser(login.User);
+        var isRight = await caller.CheckLoginAsync(
+            user?.Password?.Hash, closing => matches(login.Password, user?.Password, closing));
+        // Without a majority, root must still get the last copy. Where any caller can claim to be a member, an
+        // outdated password opens nothing further.
+        caller.IsLastKnownRoot = isRight && !isKnown && caller.IsUnproven && user!.Roles.Contains("root");
+        return isRight ? null
+            : isKnown ? new KvReply(KvStatus.Rejected, "permission denied: the user's name or password is wrong")
+            : users.Refusal(isPermitted: null, login.User, administers: false);
+    }
+}
