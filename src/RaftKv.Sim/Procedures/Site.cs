@@ -273,6 +273,8 @@ internal sealed class Site
     {
         ClusterId = SimCluster.ClusterId,
         Endpoints = endpoints,
+        // The users of these seeds have no passwords. Where there are certificates, they decide instead.
+        IsInMember = true,
         AttemptTimeout = ElectionTimeout * 2,
         OperationTimeout = ElectionTimeout * 4,
         MinBackoff = _pause,

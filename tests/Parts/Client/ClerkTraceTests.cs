@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using RaftKv.Client;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
@@ -41,5 +42,26 @@ public sealed class ClerkTraceTests
             world.Within(0, clerk.PutAsync("k", "v"));
 
         Assert.Equal(expected, offered);
+    }
+
+    [Fact]
+    public void The_span_of_a_failed_call_has_no_key()
+    {
+        var thread = Environment.CurrentManagedThreadId;
+        var spans = new List<Activity>();
+        using var listener = new ActivityListener
+        {
+            ShouldListenTo = source => source.Name == Tracing.SourceName,
+            Sample = (ref _) => Environment.CurrentManagedThreadId == thread
+                ? ActivitySamplingResult.AllDataAndRecorded
+                : ActivitySamplingResult.None,
+            ActivityStopped = span => spans.AddRange(Environment.CurrentManagedThreadId == thread ? [span] : []),
+        };
+        ActivitySource.AddActivityListener(listener);
+        using var world = new ClerkWorld { Answer = _ => ClerkWorld.Reply(KvStatus.Rejected) };
+
+        Assert.Throws<KvRejectedException>(() => world.Within(0, world.Clerk().GetAsync("session/7f")));
+
+        Assert.Equal(nameof(KvRejectedException), Assert.Single(spans).StatusDescription);
     }
 }

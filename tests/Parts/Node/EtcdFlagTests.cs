@@ -66,6 +66,35 @@ public sealed class EtcdFlagTests : IDisposable
         Assert.Equal((isJson, warnings), (settings.Options.LogFormat == LogFormat.Json, settings.Remarks.Count()));
     }
 
+    [Theory]
+    [InlineData("--auth-token=simple --auth-token-ttl=9", 9, false)]
+    [InlineData("--auth-token=jwt,priv-key=k,sign-method=RS256,ttl=1m30s --auth-token-ttl=9", 90, true)]
+    [InlineData("--auth-token=jwt,priv-key=k,sign-method=RS256", 300, true)]
+    public void A_signed_token_has_a_fixed_life(string flags, int seconds, bool isFixed)
+    {
+        var settings = Translate(flags);
+
+        Assert.Equal((TimeSpan.FromSeconds(seconds), isFixed), (settings.TokenTtl, settings.TokensHaveFixedLife));
+    }
+
+    [Theory]
+    [InlineData("--auth-token=jwt,pub-key=k,sign-method=RS256", "without priv-key")]
+    [InlineData("--auth-token=jwt,priv-key=k,ttl=soon", "a positive duration")]
+    [InlineData("--auth-token=other", "must be simple or jwt")]
+    [InlineData("--bcrypt-cost=17", "--bcrypt-cost")]
+    public void A_protection_that_cannot_be_given_is_refused(string flags, string problem) =>
+        Assert.Contains(problem, Assert.Throws<UsageException>(() => Translate(flags)).Message, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_tab_in_the_file_is_reported_in_its_line()
+    {
+        var file = WriteFile("name: a\ndata-dir: b\nclient-transport-security:\n\tclient-cert-auth: false\n");
+
+        var problem = Assert.Throws<UsageException>(() => Translate($"--config-file={file}"));
+
+        Assert.StartsWith("Line 4 ", problem.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void The_variables_of_a_chart_work_and_no_secret_is_logged()
     {

@@ -40,6 +40,24 @@ public sealed class CacheTests
     });
 
     [Fact]
+    public void A_key_may_have_half_a_letter() => Run(async (cache, _, _) =>
+    {
+        await cache.SetAsync("a\ud83d", _value, _lasting);
+        Assert.Equal(_value, await cache.GetAsync("a\ud83d"));
+        Assert.Null(await cache.GetAsync("a\ud83e"));
+        Assert.Null(await cache.GetAsync("a\ufffd"));
+    });
+
+    [Fact]
+    public void The_read_of_a_refresh_brings_no_value() => Run(async (cache, clerk, _) =>
+    {
+        await cache.SetAsync("a", _value, _lasting);
+        var range = RaftKv.KeyValue.KvScan.Of("cache/a") with { KeysOnly = true };
+        var entry = Assert.Single((await clerk.ExecuteAsync(RaftKv.KeyValue.KvRequest.Scan(range))).Page!.Items);
+        Assert.True(entry is { Value.IsEmpty: true, Lease: not 0 });
+    });
+
+    [Fact]
     public void Impossible_arguments_are_refused() => Run(async (cache, _, time) =>
     {
         await Assert.ThrowsAsync<ArgumentNullException>(() => cache.GetAsync(null!));

@@ -53,13 +53,18 @@ public sealed class LockProviderTests(EtcdNode node) : IClassFixture<EtcdNode>
     }
 
     [Fact]
-    public async Task A_name_can_have_a_thousand_letters()
+    public async Task A_name_need_not_fit_into_a_key()
     {
         await using var handle = await _locks.TryAcquireLockAsync(new string('a', 1000));
         Assert.NotNull(handle);
-        var refused = await Assert.ThrowsAsync<KvRejectedException>(
-            () => _locks.AcquireLockAsync(new string('a', 1100)).AsTask());
-        Assert.Contains("the limit is 1024", refused.Message, StringComparison.Ordinal);
+        foreach (var name in (string[])[new('a', 1100), new('a', 1101), "a\ud83d", "a\ud83e"])
+        {
+            await using var first = await _locks.TryAcquireLockAsync(name);
+            Assert.NotNull(first);
+            Assert.Null(await _locks.TryAcquireLockAsync(name));
+        }
+
+
         Assert.Throws<ArgumentNullException>(() => _locks.CreateLock(null!));
     }
 

@@ -43,13 +43,13 @@ public sealed class SilenceTests : IDisposable
         using var live = await http.GetAsync(new Uri($"{Url}/livez"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK), (ready.StatusCode, live.StatusCode));
         await AskAsync("snapshot", "save", _directory.File("etcd"), Root);
-        Assert.Contains("WARNING", await RunAsync("snapshot", "save", _directory.File("own"), "--endpoints", Peer));
+        Assert.Contains("WARNING", await RunAsync("snapshot", "save", _directory.File("own"), "--endpoints", Peer, Root));
         foreach (var backup in (string[])["etcd", "own"])
             Assert.Contains("authentication is on", await RunAsync("snapshot", "verify", _directory.File(backup)));
     }
 
     [EtcdctlFact]
-    public async Task A_salvage_and_the_next_start_say_that_authentication_is_off()
+    public async Task A_salvage_leaves_authentication_on()
     {
         using (var member = await StartAsync())
         {
@@ -65,9 +65,9 @@ public sealed class SilenceTests : IDisposable
         var said = await RunAsync("recover", "--id=1", $"--member=1={Peer}", $"--data-directory={Data}",
             "--accept-data-loss");
 
-        Assert.Contains("Authentication is OFF", said);
+        Assert.Contains("Authentication is on", said);
         using var salvaged = await StartAsync();
-        await salvaged.PrintsAsync("Authentication is OFF");
+        await salvaged.PrintsAsync("Authentication is on");
     }
 
     [Theory]

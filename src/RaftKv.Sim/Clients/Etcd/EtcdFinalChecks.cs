@@ -4,6 +4,7 @@ using RaftKv.Diagnostics;
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Users;
+using RaftKv.Platform;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Oracle;
@@ -20,6 +21,9 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
 {
     /// <summary>The name, the role and the password of a user who may do everything that does not need root.</summary>
     private const string Keeper = "keeper";
+
+    /// <summary>The name and the password of a user with the role root. Root's own password may be any.</summary>
+    private const string Operator = "operator";
 
     private static readonly Permission _everything =
         new() { PermType = Right.Readwrite, Key = KeyRequests.Zero, RangeEnd = KeyRequests.Zero };
@@ -100,6 +104,8 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
             new AuthRoleAddRequest { Name = Keeper },
             new AuthRoleGrantPermissionRequest { Name = Keeper, Perm = _everything },
             new AuthUserGrantRoleRequest { User = Keeper, Role = Keeper },
+            new AuthUserAddRequest { Name = Operator, Password = Operator },
+            new AuthUserGrantRoleRequest { User = Operator, Role = Accounts.Root },
             new AuthEnableRequest(),
         ];
         foreach (var step in steps)
@@ -150,11 +156,31 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
         await watch.ReadAsync();
         var platform = client.Host.Platform!;
         var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = cluster.Addresses };
-        await using (var clerk = new Clerk(platform, options))
+        await RequireDenialAsync(platform, options);
+        await RequireDenialAsync(platform, options with { Login = new(Operator, "guessed") });
+        await RequireDenialAsync(platform, options with { Login = new(Keeper, Keeper) });
+        await using (var clerk = new Clerk(platform, options with { Login = new(Operator, Operator) }))
             await TokenSecret.ReplaceAsync(clerk, platform.Entropy, CancellationToken.None);
         await client.UntilAsync(cluster.IsSettled);
         RequireError(await client.EndAsync(watch, Patience), GrpcStatus.Unauthenticated);
         RequireError(await client.RepeatAsync(KeyRequests.Everything, withToken), GrpcStatus.Unauthenticated);
+    }
+
+    /// <summary>The node's port has no certificates here, and the users must still apply.</summary>
+    private static async Task RequireDenialAsync(NodePlatform platform, ClerkOptions options)
+    {
+        await using var clerk = new Clerk(platform, options);
+        try
+        {
+            await clerk.GetAsync(RaftKv.Server.UserRules.Key);
+        }
+        catch (KvRejectedException)
+        {
+            return;
+        }
+
+        throw new InvariantViolationException(
+            EtcdProperties.Permissions, $"{options.Login?.User ?? "a Clerk without a name"} has read the users");
     }
 
     /// <summary>The password changes while a login checks it. No token for the old one may stay valid.</summary>

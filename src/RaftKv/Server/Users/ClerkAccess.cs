@@ -24,6 +24,8 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
 
     bool IClientAccess.ChecksPasswords => true;
 
+    bool IClientAccess.HasLostUsers => rules.Current is { Enabled: true, Users.Count: 0 };
+
     bool IClientAccess.StaysUnknown => rules.StayUnknown;
 
     /// <summary>Whether a refusal says that the client is no user at all.</summary>

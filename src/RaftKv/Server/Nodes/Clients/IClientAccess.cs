@@ -19,6 +19,9 @@ public interface IClientAccess
     /// <summary>Whether users are enabled. Until that is known, whether the server's own data may say so.</summary>
     internal bool HasUsers => true;
 
+    /// <summary>Whether an old log has destroyed the users, so that nobody can log in.</summary>
+    internal bool HasLostUsers => false;
+
     /// <summary>Whether a client can prove its name with a password.</summary>
     internal bool ChecksPasswords => false;
 

@@ -35,9 +35,14 @@ internal sealed class NodeAccess(ClassPermissions? permissions)
     }
 
     /// <summary>Whether the users of a store apply in a group, or may do so.</summary>
-    public bool HasUsers(GroupId group) => Own is null
-        && (_stores.GetValueOrDefault(group) is { HasUsers: true } || Guard is { HasUsers: true }
-            || (group != GroupId.First && _stores.GetValueOrDefault(GroupId.First) is { HasUsers: true }));
+    /// <remarks>Lost users do not count. Without TLS, no certificate of a node could delete them.</remarks>
+    public bool HasUsers(GroupId group)
+    {
+        return Own is null && (Has(_stores.GetValueOrDefault(group)) || Has(Guard)
+            || (group != GroupId.First && Has(_stores.GetValueOrDefault(GroupId.First))));
+
+        static bool Has(IClientAccess? store) => store is { HasUsers: true, HasLostUsers: false };
+    }
 
     /// <summary>Applies the users of a store that starts.</summary>
     public void Add(GroupId group, IClientAccess users) => _stores[group] = users;
