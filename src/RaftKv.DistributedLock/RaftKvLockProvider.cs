@@ -14,7 +14,7 @@ namespace RaftKv.DistributedLock;
 public sealed class RaftKvLockProvider(Clerk clerk, string prefix = "locks/", TimeSpan? time = null)
     : IDistributedLockProvider
 {
-    /// <summary>The lease of an owner adds 17 bytes. Never change this: two releases would each give the lock.</summary>
+    /// <summary>A lease adds 17 bytes. Never change this: two releases would each give the lock.</summary>
     private const int LongestKey = 1024 - 17;
 
     /// <summary>Creates a lock. This asks no server.</summary>

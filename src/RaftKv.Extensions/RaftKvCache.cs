@@ -37,7 +37,7 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         return entry.Value[HeaderBytes..].ToArray();
     }
 
-    /// <remarks>It reads no value. So an entry beyond its absolute expiration keeps its lease, but stays hidden.</remarks>
+    /// <remarks>It reads no value. An entry beyond its absolute expiration keeps its lease, but is hidden.</remarks>
     public async Task RefreshAsync(string key, CancellationToken token = default)
     {
         var range = KvScan.Of(KeyOf(key)) with { KeysOnly = true };

@@ -64,7 +64,8 @@ internal sealed class UserDirectory : IDisposable
         var token = call.Token;
         if (string.IsNullOrEmpty(token) && _store.Limits.CertificatesLogIn
             && call.CertificateName is { Length: > 0 } certified)
-            return _rules.AccessOf(certified) ?? new Access(new User { Name = certified }, roles: []) { Exists = false };
+            return _rules.AccessOf(certified)
+                ?? new Access(new User { Name = certified }, roles: []) { Exists = false };
         if (string.IsNullOrEmpty(token))
             throw EtcdException.Of(GrpcStatus.InvalidArgument, "user name is empty");
         var now = _store.Platform.Time.GetUtcNow();

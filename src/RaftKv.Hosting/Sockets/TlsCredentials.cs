@@ -75,7 +75,7 @@ internal sealed partial class TlsCredentials
 
     /// <summary>Why a connection must end, by the files as they were last read. Any thread may call this.</summary>
     /// <param name="peer">The other side.</param>
-    /// <param name="isClient">Whether it is a client. Members often share a certificate, and would all go at once.</param>
+    /// <param name="isClient">Whether it is a client. Members often share a certificate, and so its end.</param>
     public string? WhyRevoked(TlsPeer peer, bool isClient) => peer.Certificate switch
     {
         { } shown when isClient && shown.Until < DateTimeOffset.UtcNow =>

@@ -15,7 +15,7 @@ internal static class TrialHandshake
         readerScheduler: PipeScheduler.Inline, writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: 0,
         resumeWriterThreshold: 0, useSynchronizationContext: false);
 
-    /// <summary>Finds a handshake that works with the present certificates, and would fail with the next ones.</summary>
+    /// <summary>Finds a handshake that works with the present certificates, but not with the next.</summary>
     /// <returns>The reason, which names the file; <see langword="null"/> if there is none.</returns>
     public static string? WhyWorse(Certificates present, Certificates next, bool isForMembers)
     {
@@ -93,7 +93,8 @@ internal static class TrialHandshake
         public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default) =>
             input.ReadAsync(buffer, cancellationToken);
 
-        public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
+        public override ValueTask WriteAsync(
+            ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
             output.WriteAsync(buffer, cancellationToken);
 
         public override Task FlushAsync(CancellationToken cancellationToken) => Task.CompletedTask;

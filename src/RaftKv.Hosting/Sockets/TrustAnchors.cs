@@ -94,7 +94,8 @@ internal sealed class TrustAnchors(X509Certificate2Collection members, X509Certi
             other.Build(certificate);
             var verdict = JudgeChain(certificate, other);
             // The runtime's own check of the usage does not know anyExtendedKeyUsage.
-            if (verdict.Problem is null && verdict.Path.All(each => usage is null || CertificateFit.Permits(each, usage)))
+            if (verdict.Problem is null
+                && verdict.Path.All(each => usage is null || CertificateFit.Permits(each, usage)))
                 return verdict;
         }
 

@@ -66,7 +66,7 @@ internal sealed class TrustMonitor : IDisposable
         _isRedialling = false;
     }
 
-    /// <summary>Closes a link, whose owner then dials again. The peer may lack the new authority, so try it first.</summary>
+    /// <summary>Closes a link, so that its owner dials again. The peer may lack the new CA, so try first.</summary>
     private async Task RedialAsync(SocketConnection link, string address)
     {
         var began = _time.GetTimestamp();

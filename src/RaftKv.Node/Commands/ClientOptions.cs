@@ -58,9 +58,10 @@ internal sealed class ClientOptions
 
     /// <summary>The user, perhaps with the password.</summary>
     public Option<string?> User { get; } = Recursive(TextOption(
-        "--user", "NAME[:PASSWORD]", "Log in as this user, and ask for a missing password. Default: the name in --cert."));
+        "--user", "NAME[:PASSWORD]",
+        "Log in as this user, and ask for a missing password. Default: the name in --cert."));
 
-    /// <summary>Whether the client's own certificate has expired. Then silent nodes say nothing about the cluster.</summary>
+    /// <summary>Whether the client's certificate has expired. Then silent nodes prove no outage.</summary>
     public bool HasExpiredCertificate { get; private set; }
 
     /// <summary>The number of the group. A node of the `serve` command has only group 0.</summary>

@@ -48,6 +48,9 @@ internal static class NodeCommandLine
         };
         try
         {
+            // Before the command handles Ctrl+C, and before it reads a value from the same input.
+            if (parsed.Action == parsed.CommandResult.Command.Action)
+                options.LoginOf(parsed);
             return await parsed.InvokeAsync(configuration, cancellationToken);
         }
         catch (ClerkRefusedException exception) when (!exception.AcceptsClient)

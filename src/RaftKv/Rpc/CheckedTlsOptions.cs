@@ -2,7 +2,7 @@ using System.Net.Security;
 
 namespace RaftKv.Rpc;
 
-/// <summary>The options of one handshake with a node's certificates, and what the node finds out about the peer.</summary>
+/// <summary>The options of one handshake with a node's certificates, and its verdicts on the peer.</summary>
 internal sealed class CheckedTlsOptions : SslServerAuthenticationOptions
 {
     /// <summary>Why the handshake has refused the peer; <see langword="null"/> if it has not.</summary>

@@ -1,6 +1,6 @@
 namespace RaftKv.Rpc;
 
-/// <summary>The rule for every port of a node: other machines need a client certificate, unless that is waived.</summary>
+/// <summary>The rule for every port of a node: other machines need a certificate, unless that is waived.</summary>
 internal static class OpenPort
 {
     /// <summary>Why a node must not listen at an address; <see langword="null"/> if it may.</summary>

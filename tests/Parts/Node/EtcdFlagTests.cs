@@ -83,7 +83,7 @@ public sealed class EtcdFlagTests : IDisposable
     [InlineData("--auth-token=other", "must be simple or jwt")]
     [InlineData("--bcrypt-cost=17", "--bcrypt-cost")]
     public void A_protection_that_cannot_be_given_is_refused(string flags, string problem) =>
-        Assert.Contains(problem, Assert.Throws<UsageException>(() => Translate(flags)).Message, StringComparison.Ordinal);
+        Assert.Contains(problem, Assert.Throws<UsageException>(() => Translate(flags)).Message);
 
     [Fact]
     public void A_tab_in_the_file_is_reported_in_its_line()

@@ -43,17 +43,32 @@ public sealed class SilenceTests : IDisposable
         using var live = await http.GetAsync(new Uri($"{Url}/livez"));
         Assert.Equal((HttpStatusCode.ServiceUnavailable, HttpStatusCode.OK), (ready.StatusCode, live.StatusCode));
         await AskAsync("snapshot", "save", _directory.File("etcd"), Root);
-        Assert.Contains("WARNING", await RunAsync("snapshot", "save", _directory.File("own"), "--endpoints", Peer, Root));
+        Assert.Contains(
+            "WARNING", await RunAsync("snapshot", "save", _directory.File("own"), "--endpoints", Peer, Root));
         foreach (var backup in (string[])["etcd", "own"])
             Assert.Contains("authentication is on", await RunAsync("snapshot", "verify", _directory.File(backup)));
     }
 
     [EtcdctlFact]
-    public async Task A_salvage_leaves_authentication_on()
+    public async Task A_salvage_says_that_authentication_is_off_if_it_has_lost_root() =>
+        await SalvageAsync(FillAsync, "Authentication is OFF");
+
+    [EtcdctlFact]
+    public async Task A_salvage_leaves_authentication_on_if_it_has_root() => await SalvageAsync(
+        async () =>
+        {
+            await AskAsync("user", "add", "root:secret");
+            await AskAsync("user", "grant-role", "root", "root");
+            await AskAsync("put", "marker", "value");
+            await AskAsync("auth", "enable");
+        },
+        "Authentication is on");
+
+    private async Task SalvageAsync(Func<Task> fill, string state)
     {
         using (var member = await StartAsync())
         {
-            await FillAsync();
+            await fill();
             await member.EndAsync();
         }
 
@@ -65,9 +80,9 @@ public sealed class SilenceTests : IDisposable
         var said = await RunAsync("recover", "--id=1", $"--member=1={Peer}", $"--data-directory={Data}",
             "--accept-data-loss");
 
-        Assert.Contains("Authentication is on", said);
+        Assert.Contains(state, said);
         using var salvaged = await StartAsync();
-        await salvaged.PrintsAsync("Authentication is on");
+        await salvaged.PrintsAsync(state);
     }
 
     [Theory]

@@ -73,6 +73,28 @@ public sealed class UserCommandTests : IDisposable
         Assert.Equal((0, "root"), await RunAsync("user list --user root:new:ü"));
     }
 
+    [Fact]
+    public async Task Without_TLS_an_operator_needs_the_password_of_root()
+    {
+        using var cluster = Start("--etcd-port", $"{_port + 1}");
+        await cluster.PrintsAsync("ready after");
+        await TypeAsync("user add root", "secret\n");
+        await RequireAsync("user grant-role root root");
+
+        Assert.Matches("locks out every Clerk.*\n.*--user root", (await RunAsync("auth enable")).Text);
+
+        foreach (var command in (string[])["put a 1", "end-tokens", $"member move 1 127.0.0.1:{_port}"])
+        {
+            Assert.Contains("permission denied", (await RunAsync(command)).Text, StringComparison.Ordinal);
+            await RequireAsync($"{command} --user root:secret");
+        }
+
+        string[] save = ["snapshot", "save", _directory.File("backup"), "--data", _directory.Path, "--timeout", "120"];
+        using var text = new StringWriter();
+        Assert.Equal(1, await NodeCommandLine.RunAsync(save, text, text));
+        Assert.Equal(0, await NodeCommandLine.RunAsync([.. save, "--user", "root:secret"], text, text));
+    }
+
     private ProgramProcess Start(params string[] options) =>
         new(["cluster", "--data", _directory.Path, "--nodes", "1", "--port", $"{_port}", .. options]);
 

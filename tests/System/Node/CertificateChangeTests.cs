@@ -126,7 +126,8 @@ public sealed class CertificateChangeTests : IDisposable
         }
 
         var dial = _company.Files("nodes", "first.dial");
-        var files = _company.Files("nodes", "first.node") with { DialCertFile = dial.CertFile, DialKeyFile = dial.KeyFile };
+        var files = _company.Files("nodes", "first.node");
+        files = files with { DialCertFile = dial.CertFile, DialKeyFile = dial.KeyFile };
         var credentials = new TlsCredentials(files, NullLogger.Instance, isNode: true) { IsForMembers = true };
         Install("next.node", files);
         Install("next.dial", dial);

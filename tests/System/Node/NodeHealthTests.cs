@@ -158,7 +158,7 @@ public sealed class NodeHealthTests : IDisposable
         string etcdAddress, string clientCaFile, bool isRefused)
     {
         (_options.EtcdAddress, _options.CaFile, _options.ClientCaFile) = (etcdAddress, "ca.crt", clientCaFile);
-        Assert.Equal(isRefused, _options.PlaintextProblem()?.Contains("ClientCaFile", StringComparison.Ordinal) == true);
+        Assert.Equal(isRefused, _options.PlaintextProblem()?.Contains("ClientCaFile") == true);
         _options.AllowPlaintext = true;
         Assert.Null(_options.PlaintextProblem());
     }

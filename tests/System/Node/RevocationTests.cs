@@ -50,7 +50,8 @@ public sealed class RevocationTests : IDisposable
 
         await client;
 
-        Assert.Contains(_hosts[0].Log.Lines, line => line.Contains("short.client) has expired", StringComparison.Ordinal));
+        Assert.Contains(
+            _hosts[0].Log.Lines, line => line.Contains("short.client) has expired", StringComparison.Ordinal));
         Assert.Single(await _hosts[0].Loop.RunAsync(() => Task.FromResult(_hosts[0].Network.Connections)));
         Assert.False(member.IsCompleted);
     }
@@ -98,7 +99,8 @@ public sealed class RevocationTests : IDisposable
     public async Task The_etcd_port_ends_an_expired_client_and_logs_its_next_attempt()
     {
         using var log = new FakeLogger();
-        using var machine = new LocalMachine("n", _directory.Path, log, tls: _company.Files("nodes", "a.node", "clients"));
+        var files = _company.Files("nodes", "a.node", "clients");
+        using var machine = new LocalMachine("n", _directory.Path, log, tls: files);
         var port = new IPEndPoint(IPAddress.Loopback, LoopbackPorts.First(1));
         using var etcd = await StartAsync(machine, "127.0.0.1", new() { EndPoint = port, Tls = machine.ServerTls });
         _company.Issue("short.client", "clients", life: _shortLife);
@@ -155,7 +157,8 @@ public sealed class RevocationTests : IDisposable
         {
             using var output = new StringWriter();
             string[] flags = ["--cacert", files.CaFile, "--cert", files.CertFile, "--key", files.KeyFile];
-            await NodeCommandLine.RunAsync([.. command, "--endpoints", address, "--timeout", "2", .. flags], output, output);
+            await NodeCommandLine.RunAsync(
+                [.. command, "--endpoints", address, "--timeout", "2", .. flags], output, output);
             Assert.Contains($"{files.CertFile} expired", $"{output}", StringComparison.Ordinal);
             Assert.DoesNotContain("recover", $"{output}", StringComparison.Ordinal);
         }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using RaftKv.Client;
 using RaftKv.Node.Commands;
 using RaftKv.Rigs;
 using Xunit;
@@ -47,6 +48,57 @@ public sealed class TlsCommandTests : IDisposable
         using var again = Launch();
         await again.PrintsAsync("ready after");
         Assert.Equal((0, "hello\n", ""), await ClientAsync([.. files, "get", "greeting"]));
+    }
+
+    [UnixFact]
+    public async Task Three_nodes_replace_both_authorities_under_load()
+    {
+        using var launcher = Launch("--tls");
+        await launcher.PrintsAsync("ready after");
+        using var next = new TestCertificates();
+        var own = new RaftKv.Node.Startup.CertificateDirectory(_directory.File("certs"));
+        var (nodes, clients) = (own.ForNodes, own.ForClients());
+        await using var clerk = RaftKvClient.Connect(RaftKvClient.Options(Endpoints) with { Tls = clients });
+        await using var held = await clerk.LockAsync("lock", TimeSpan.FromSeconds(30));
+        using var end = new CancellationTokenSource();
+        var load = Task.Run(async () =>
+        {
+            var last = 0L;
+            for (; !end.IsCancellationRequested; await Task.Delay(5))
+                last = await clerk.PutAsync("key", "value");
+            return last;
+        });
+        var seen = 0L;
+        var watch = Task.Run(async () =>
+        {
+            await foreach (var change in clerk.WatchAsync(RaftKv.KeyValue.KvScan.Of("key"), 0, end.Token))
+                Interlocked.Increment(ref seen);
+        });
+
+        Replace(nodes.CaFile, nodes.CaFile, next.Nodes.CaFile);
+        Replace(nodes.ClientCaFile, nodes.ClientCaFile, next.Nodes.ClientCaFile);
+        Replace(nodes.KeyFile, next.Nodes.KeyFile);
+        Replace(nodes.CertFile, next.Nodes.CertFile);
+        Replace(clients.KeyFile, next.Clients.KeyFile);
+        Replace(clients.CertFile, next.Clients.CertFile);
+        Replace(nodes.CaFile, next.Nodes.CaFile);
+        Replace(nodes.ClientCaFile, next.Nodes.ClientCaFile);
+        // The Clerk's old connections end within 40 seconds, by its own check or by that of the nodes.
+        await Task.Delay(TimeSpan.FromSeconds(45));
+        var before = Interlocked.Read(ref seen);
+        await Eventually.HoldsAsync("the watch goes on", () => Interlocked.Read(ref seen) > before || load.IsCompleted);
+
+        Assert.False(watch.IsCompleted || held.Lost.IsCancellationRequested);
+        await end.CancelAsync();
+        Assert.True(await load > 0);
+        await Assert.ThrowsAnyAsync<OperationCanceledException>(() => watch);
+        Assert.DoesNotContain("RaftKv node) is no longer among", launcher.Output, StringComparison.Ordinal);
+
+        static void Replace(string file, params string[] sources)
+        {
+            File.WriteAllLines($"{file}.new", sources.Select(File.ReadAllText));
+            File.Move($"{file}.new", file, overwrite: true);
+        }
     }
 
     [Theory]

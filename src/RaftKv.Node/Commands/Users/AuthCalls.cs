@@ -26,11 +26,10 @@ internal sealed class AuthCalls(ClientOptions options)
     {
         command.SetAction(async (parsed, cancellationToken) =>
         {
-            var login = await InterruptiblyAsync(() => options.LoginOf(parsed));
             var url = await EtcdEndpoint.FindAsync(options, parsed, cancellationToken);
             var timeout = TimeSpan.FromSeconds(parsed.GetValue(options.Timeout));
             using var client = new AuthClient(url, options.Tls(parsed), timeout, cancellationToken);
-            if (login is not null)
+            if (options.LoginOf(parsed) is { } login)
                 await client.LogInAsync(login.User, login.Password);
             if (prepare is not null)
                 await prepare(client, parsed);

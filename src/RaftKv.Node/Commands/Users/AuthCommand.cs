@@ -23,7 +23,8 @@ internal static class AuthCommand
         var status = await client.CallAsync("AuthStatus", new AuthStatusRequest());
         if (AuthStatusResponse.Parser.ParseFrom(status).Enabled)
             return;
-        var users = AuthUserListResponse.Parser.ParseFrom(await client.CallAsync("UserList", new AuthUserListRequest()));
+        var list = await client.CallAsync("UserList", new AuthUserListRequest());
+        var users = AuthUserListResponse.Parser.ParseFrom(list);
         var error = parsed.InvocationConfiguration.Error;
         await error.WriteLineAsync(
             "This locks out every Clerk, backup job and command that has neither a user's certificate nor --user.");

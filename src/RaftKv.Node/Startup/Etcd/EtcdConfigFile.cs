@@ -103,7 +103,7 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
         catch (YamlException problem)
         {
             // The range of a tab's error begins with the mapping that contains it.
-            var line = problem.Message.Contains("tab", StringComparison.Ordinal) ? problem.End.Line : problem.Start.Line;
+            var line = (problem.Message.Contains("tab", StringComparison.Ordinal) ? problem.End : problem.Start).Line;
             throw new UsageException($"Line {line} of {file} is not valid YAML: {problem.Message}");
         }
         catch (Exception failure) when (

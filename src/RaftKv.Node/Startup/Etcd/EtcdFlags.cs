@@ -85,7 +85,7 @@ internal static class EtcdFlags
         .. Logged(
             "experimental-enable-lease-checkpoint? experimental-enable-lease-checkpoint-persist?",
             "The log always has the time of each lease, to within a tenth of its TTL or a second."),
-        .. Logged("client-cert-file client-key-file cors", "JSON is served without a gateway and without CORS headers."),
+        .. Logged("client-cert-file client-key-file cors", "JSON is served without a gateway or CORS headers."),
         .. Logged(
             "+peer-skip-client-san-verification?",
             "A member's certificate must name the host in its peer URL, not the address from which it dials."),

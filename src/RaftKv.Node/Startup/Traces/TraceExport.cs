@@ -26,7 +26,8 @@ internal static class TraceExport
     private const string SamplerRatio = "OTEL_TRACES_SAMPLER_ARG";
     private const int DefaultTimeoutMs = 10_000;
 
-    private static readonly string[] _withoutOption = ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY", "COMPRESSION"];
+    private static readonly string[] _withoutOption =
+        ["CERTIFICATE", "CLIENT_CERTIFICATE", "CLIENT_KEY", "COMPRESSION"];
 
     /// <summary>How long a program waits at its end for a collector that does not answer.</summary>
     private static readonly TimeSpan _longestEnd = TimeSpan.FromSeconds(2);
@@ -155,7 +156,7 @@ internal static class TraceExport
             if (provider.ForceFlush((int)_longestEnd.TotalMilliseconds))
                 provider.Dispose();
             else
-                warn($"The last traces are dropped, because the collector has not taken them in {_longestEnd.Seconds} s.");
+                warn($"Cannot send traces: the collector has not taken the last ones in {_longestEnd.Seconds} s.");
         }
     }
 }

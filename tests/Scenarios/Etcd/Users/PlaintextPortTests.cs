@@ -74,7 +74,7 @@ public sealed class PlaintextPortTests
     });
 
     [Fact]
-    public void Only_a_connected_member_of_the_last_release_keeps_the_port_open_for_its_clients() => Rig.Run(async rig =>
+    public void Only_a_connected_old_member_keeps_the_port_open_for_old_clients() => Rig.Run(async rig =>
     {
         var cluster = NewCluster(rig, 3);
         var usual = cluster.Configure;
@@ -90,10 +90,13 @@ public sealed class PlaintextPortTests
         await rig.SleepAsync(Rig.Moment);
 
         Assert.Equal(KvStatus.Rejected, (await CallAsync(rig, leader, Client with { Versions = _old })).Status);
-        Assert.Equal(KvStatus.NotLeader, (await CallAsync(rig, cluster.Follower, Client with { Versions = _old })).Status);
+        var ofFollower = await CallAsync(rig, cluster.Follower, Client with { Versions = _old });
+        Assert.Equal(KvStatus.NotLeader, ofFollower.Status);
 
-        static KvServerOptions WithoutLead(KvServerOptions options) =>
-            options with { Replica = options.Replica with { Raft = options.Replica.Raft with { ElectionPriority = 0 } } };
+        static KvServerOptions WithoutLead(KvServerOptions options) => options with
+        {
+            Replica = options.Replica with { Raft = options.Replica.Raft with { ElectionPriority = 0 } },
+        };
     });
 
     [Theory]
@@ -118,10 +121,12 @@ public sealed class PlaintextPortTests
             if (!hasSnapshot)
                 return;
             Assert.Equal(KvStatus.Ok, (await CallAsync(rig, alone, Client with { Login = _root })).Status);
-            Assert.NotEqual(KvStatus.Ok, (await CallAsync(rig, alone, Client with { Login = new("root", "x") })).Status);
+            Assert.NotEqual(
+                KvStatus.Ok, (await CallAsync(rig, alone, Client with { Login = new("root", "x") })).Status);
         });
 
-    private static RpcIdentity Client => new(LabCluster.OptionsOf(new(new(1), "n", MemberRole.Voter)).ClusterId, default);
+    private static RpcIdentity Client =>
+        new(LabCluster.OptionsOf(new(new(1), "n", MemberRole.Voter)).ClusterId, default);
 
     private static LabCluster NewCluster(Rig rig, int count) => new(rig, count)
     {
@@ -151,7 +156,7 @@ public sealed class PlaintextPortTests
     private static async Task AsRootAsync(LabCluster cluster, IMessage request)
     {
         var etcd = cluster.EtcdOf(cluster.Leader);
-        var login = new LabCall(etcd, new AuthenticateRequest { Name = "root", Password = _root.Password }, login: null);
+        var login = new LabCall(etcd, new AuthenticateRequest { Name = "root", Password = _root.Password }, null);
         await login.End;
         var token = ((AuthenticateResponse)login.Responses[0]).Token;
         Assert.Null(await new LabCall(etcd, request, new("", Token: token)).End);

@@ -57,7 +57,10 @@ internal sealed class UsersLab
         using var log = new FakeLogger();
         Rig.Run(async rig =>
         {
-            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl, hasFixedLife) { _format = format };
+            var lab = new UsersLab(rig, log, tokenTtl ?? EtcdLimits.Default.TokenTtl, hasFixedLife)
+            {
+                _format = format,
+            };
             await lab.StartAsync();
             await test(lab);
         });

@@ -33,7 +33,7 @@ internal sealed class CallerCheck(NodeAccess clients, Func<bool> hasOldMember)
         if (clients.Of(group) is not { HasUsers: true, ChecksPasswords: true } users)
             return null;
         if (MatchesPassword is not { } matches)
-            return new KvReply(KvStatus.Rejected, "permission denied: only a server with the etcd API checks passwords");
+            return new KvReply(KvStatus.Rejected, "permission denied: a host needs AddEtcdApi for passwords");
 
         var isKnown = users.PermitsAdministration(login.User) is not null;
         var user = users.LastKnownUser(login.User);

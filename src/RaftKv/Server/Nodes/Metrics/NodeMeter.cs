@@ -84,7 +84,7 @@ internal sealed class NodeMeter<TResult>
         Counter(
             "raftkv_elections_started_total", "Elections that this node has started.", () => raft.ElectionsStarted);
         Counter("raftkv_elections_won_total", "Elections that this node has won.", () => raft.ElectionsWon);
-        Gauge("raftkv_voters", "Voters of the cluster, as this node knows them.", () => raft.Configuration.Voters.Count);
+        Gauge("raftkv_voters", "Voters that this node knows.", () => raft.Configuration.Voters.Count);
         Gauge("raftkv_term", "The newest term that this node knows.", () => raft.Term.Value);
         _meter.CreateObservableGauge(
             "raftkv_role",
