@@ -34,8 +34,12 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
     {
         try
         {
+            // A pipe gives its content only once, and the handshake needs it.
+            using var text = File.OpenText(file);
+            if (!text.BaseStream.CanSeek)
+                return null;
             var all = new X509Certificate2Collection();
-            all.ImportFromPemFile(file);
+            all.ImportFromPem(text.ReadToEnd());
             // The file may have an expired issuer beside its renewal.
             var needed = all.Take(1).Concat(all.Skip(1).Where(issuer => issuer.NotAfter > now));
             return CertificateExpiry.MostUrgent(needed.Select(each => EndOf(file, each)), now);

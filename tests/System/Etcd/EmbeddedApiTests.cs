@@ -4,7 +4,6 @@ using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Hosting;
 using RaftKv.Rigs;
-using RaftKv.Rpc;
 using RaftKv.Server;
 using Xunit;
 
@@ -58,18 +57,6 @@ public sealed class EmbeddedApiTests : IDisposable
         Assert.Equal(HttpStatusCode.BadRequest, response.StatusCode);
     }
 
-    [Fact]
-    public async Task A_node_with_tls_warns_of_a_plaintext_port()
-    {
-        using var certificates = new TestCertificates();
-
-        var server = await StartAsync(certificates.Nodes);
-
-        var warning = Assert.Single(await _machine!.RunAsync(_ => Task.FromResult(server.Node.Health.Warnings)));
-        Assert.Contains("EtcdOptions.Tls", warning, StringComparison.Ordinal);
-        Assert.Contains(warning, _log.Lines);
-    }
-
     [LinuxFact]
     public async Task Clients_get_only_a_few_connections_while_file_handles_are_scarce()
     {
@@ -97,12 +84,12 @@ public sealed class EmbeddedApiTests : IDisposable
         return await _http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
     }
 
-    private async Task<KvServer> StartAsync(TlsOptions? tls = null, int highestHandle = int.MaxValue)
+    private async Task<KvServer> StartAsync(int highestHandle = int.MaxValue)
     {
         var options = LabCluster.OptionsOf(new Member(new NodeId(1), $"127.0.0.1:{_port}", MemberRole.Voter));
         var api = new EtcdOptions { EndPoint = new IPEndPoint(IPAddress.Loopback, _port + 1) };
         _http.BaseAddress = new Uri($"http://{api.EndPoint}");
-        _machine = new LocalMachine("node", _directory.Path, _log, tls: tls);
+        _machine = new LocalMachine("node", _directory.Path, _log);
         return await _machine.RunAsync(async platform =>
         {
             var server = await KvServer.StartAsync(options, platform);

@@ -150,7 +150,7 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
     {
         var self = new Member(new NodeId(id), Address(id), MemberRole.Voter);
         var machine = new LocalMachine($"node{id}", _directory.File($"{id}"));
-        var metrics = new NodeMetrics(machine);
+        var metrics = new NodeMetrics();
         var pages = await NodePages.StartAsync(
             new IPEndPoint(IPAddress.Loopback, HttpPort(id)), machine, metrics, _events, NullLogger.Instance);
         Assert.Equal(
