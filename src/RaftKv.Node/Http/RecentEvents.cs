@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Server;
@@ -8,7 +9,7 @@ namespace RaftKv.Node.Http;
 /// The node's last log messages, for its status page. That page needs no login, so it gets nothing from the audit log.
 /// Any thread may add and read them.
 /// </summary>
-internal sealed class RecentEvents : ILoggerProvider
+internal sealed partial class RecentEvents : ILoggerProvider
 {
     private const int Most = 100;
     private readonly Queue<RecentEvent> _events = new(Most);
@@ -32,6 +33,10 @@ internal sealed class RecentEvents : ILoggerProvider
     {
     }
 
+    /// <summary>The subject of a peer's certificate names a user.</summary>
+    [GeneratedRegex(@"(?<=peer's certificate) \(.*\)(?= (is|has) )")]
+    private static partial Regex Subject();
+
     private void Add(RecentEvent happened)
     {
         lock (_events)
@@ -54,7 +59,7 @@ internal sealed class RecentEvents : ILoggerProvider
             Func<TState, Exception?, string> formatter)
         {
             if (IsEnabled(logLevel))
-                events.Add(new RecentEvent(DateTimeOffset.UtcNow, logLevel, formatter(state, exception)));
+                events.Add(new(DateTimeOffset.UtcNow, logLevel, Subject().Replace(formatter(state, exception), "")));
         }
     }
 }

@@ -164,6 +164,16 @@ public sealed class RevocationTests : IDisposable
         }
     }
 
+    [Fact]
+    public void The_status_page_names_no_refused_client()
+    {
+        using var events = new RaftKv.Node.Http.RecentEvents();
+        new ThrottledWarnings(events.CreateLogger("any"), TimeProvider.System, "Refused")
+            .Add("host", "the peer's certificate (CN=alice) is refused: it has expired");
+        var shown = $"{Assert.Single(events.All)}";
+        Assert.Contains("the peer's certificate is refused: it has expired", shown, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(7, 0, false)]
     [InlineData(7, 6, true)]
