@@ -92,18 +92,25 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
         && entries.Where(entry => !entry.Value.IsEmpty)
             .Any(entry => Sensitive().IsMatch(entry.Key) || HasSensitiveName(entry.Value));
 
+    /// <summary>The library reports a tab at the beginning of the mapping that contains it.</summary>
+    private static long LineOf(YamlException problem, string text) => text.Split('\n')
+        .Select((line, index) => (Number: index + 1L, HasTab: line.TrimStart(' ').StartsWith('\t')))
+        .Where(line => line.HasTab && line.Number >= problem.Start.Line
+            && problem.Message.Contains("tab", StringComparison.Ordinal))
+        .Select(line => line.Number).FirstOrDefault(problem.Start.Line);
+
     private YamlValue Load()
     {
+        var text = "";
         try
         {
-            var text = File.ReadAllText(file);
+            text = File.ReadAllText(file);
             return new YamlTree(text, key => warn($"{Origin(key.Value, key.Start.Line)} replaces an earlier line."))
                 .Read();
         }
         catch (YamlException problem)
         {
-            // The range of a tab's error begins with the mapping that contains it.
-            var line = (problem.Message.Contains("tab", StringComparison.Ordinal) ? problem.End : problem.Start).Line;
+            var line = LineOf(problem, text);
             throw new UsageException($"Line {line} of {file} is not valid YAML: {problem.Message}");
         }
         catch (Exception failure) when (
