@@ -31,7 +31,7 @@ public sealed class PlaintextPortTests
 
         var denial = await Assert.ThrowsAsync<KvRejectedException>(async () => await clerk.GetAsync("k"));
         await Assert.ThrowsAsync<KvRejectedException>(async () => await clerk.PutAsync("k", "v"));
-        var backup = await CallAsync(rig, cluster.Leader, Client, new SnapshotRequest(default, 0));
+        var backup = await CallAsync(rig, cluster.Leader, Client, new RaftKv.Consensus.SnapshotRequest(default, 0));
 
         Assert.All(["TLS", "--user", "etcdctl", "auth disable"], way => Assert.Contains(way, denial.Message));
         Assert.Equal(KvStatus.Rejected, backup.Status);
