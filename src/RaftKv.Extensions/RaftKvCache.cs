@@ -195,7 +195,7 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
 
     /// <summary>Reads for a write. A stale read would miss the newest lease.</summary>
     private ValueTask<KvResult> ReadAsync(KvScan range, CancellationToken token) =>
-        ExecuteAsync(KvRequest.Scan(range with { KeysOnly = true }), token, ReadOptions.Default);
+        ExecuteAsync(KvRequest.Scan(range), token, ReadOptions.Default);
 
     /// <summary>Sends a write unless the caller has canceled, and then waits for its result in any case.</summary>
     private async Task<KvResult> WriteAsync(KvRequest write, CancellationToken token)

@@ -50,6 +50,8 @@ internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan tim
         _host.Start();
         var options = new ClerkOptions
         {
+            // The clients of the seed may have turned authentication on.
+            IsInMember = true,
             ClusterId = SimCluster.ClusterId,
             Endpoints = [.. members.Members.Select(member => member.Address)],
             AttemptTimeout = timeout * Attempt,

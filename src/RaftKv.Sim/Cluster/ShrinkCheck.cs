@@ -36,6 +36,8 @@ internal sealed class ShrinkCheck(SimWorld world, SimCluster cluster, SeedConfig
         Task? work = null;
         var options = new ClerkOptions
         {
+            // The clients of the seed may have turned authentication on.
+            IsInMember = true,
             ClusterId = SimCluster.ClusterId,
             Endpoints = [.. Members.Select(member => member.Address)],
             OperationTimeout = Timeout.InfiniteTimeSpan,

@@ -90,6 +90,8 @@ internal sealed class LargeStore(
         _keys = [.. names.Where(key => shards == 0 || ShardMap.ShardOf(key, shards) == Group.Id.Value).Take(Values)];
         var options = new ClerkOptions
         {
+            // The clients of the seed may have turned authentication on.
+            IsInMember = true,
             ClusterId = SimCluster.ClusterId,
             Endpoints = [.. servers.Select(server => server.Address)],
             OperationTimeout = Timeout.InfiniteTimeSpan,

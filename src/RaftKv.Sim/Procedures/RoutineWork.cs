@@ -97,7 +97,7 @@ internal sealed class RoutineWork(
     private async void Save(NodePlatform platform)
     {
         var options = new ClerkOptions { ClusterId = SimCluster.ClusterId, Endpoints = cluster.Addresses };
-        await using var clerk = new Clerk(platform, options);
+        await using var clerk = new Clerk(platform, options with { IsInMember = true });
         try
         {
             await StoreBackup.SaveAsync(clerk, platform.Disk, "backup");

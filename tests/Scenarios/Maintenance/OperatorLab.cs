@@ -170,7 +170,7 @@ internal sealed class OperatorLab : Lab
     public Action Begin(IEnumerable<Machine> machines, Func<Clerk, Task> work)
     {
         Task? running = null;
-        var options = new ClerkOptions { ClusterId = Cluster, Endpoints = AddressesOf(machines) };
+        var options = new ClerkOptions { ClusterId = Cluster, Endpoints = AddressesOf(machines), IsInMember = true };
         var host = World.AddNode($"c{++_clients}", platform => running = work(new Clerk(platform, options)));
         host.Start();
         return () =>

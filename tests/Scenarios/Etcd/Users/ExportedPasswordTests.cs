@@ -24,7 +24,9 @@ public sealed class ExportedPasswordTests
 
         Assert.Equal(QuickHasher.InFormOfBcrypt(RootPassword), HashOf(restored, "root"));
         Assert.Equal(QuickHasher.InFormOfBcrypt("pear"), HashOf(restored, "eve"));
-        Assert.Single(UsersInBackup.Describe(restored));
+        Assert.Collection(
+            UsersInBackup.Describe(restored), line => Assert.Contains("2 users", line, StringComparison.Ordinal),
+            line => Assert.Contains("brings back the users", line, StringComparison.Ordinal));
     });
 
     [Fact]
