@@ -3,6 +3,7 @@ using Microsoft.Extensions.Logging.Abstractions;
 using RaftKv.Hosting.Sockets;
 using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
+using RaftKv.Rigs;
 using RaftKv.Rpc;
 using Xunit;
 
