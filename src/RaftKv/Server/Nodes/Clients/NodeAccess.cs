@@ -34,6 +34,16 @@ internal sealed class NodeAccess(ClassPermissions? permissions)
         return _stores.GetValueOrDefault(GroupId.First) is { HasUsers: true } first ? first : users;
     }
 
+    /// <summary>Whether the users of a store apply in a group, or may do so.</summary>
+    /// <remarks>Lost users do not count. Without TLS, no certificate of a node could delete them.</remarks>
+    public bool HasUsers(GroupId group)
+    {
+        return Own is null && (Has(_stores.GetValueOrDefault(group)) || Has(Guard)
+            || (group != GroupId.First && Has(_stores.GetValueOrDefault(GroupId.First))));
+
+        static bool Has(IClientAccess? store) => store is { HasUsers: true, HasLostUsers: false };
+    }
+
     /// <summary>Applies the users of a store that starts.</summary>
     public void Add(GroupId group, IClientAccess users) => _stores[group] = users;
 
