@@ -61,7 +61,7 @@ internal sealed class EtcdServices : IDisposable
         Methods =
         [
             .. new KeyService(_store, access, _memberRules).Methods,
-            .. new WatchService(_store, access, Watches).Methods,
+            .. new WatchService(_store, access, Watches, _member.Ended).Methods,
             .. leases.Methods,
             .. new LockService(_store, queue).Methods,
             .. new ElectionService(_store, queue, access).Methods,
@@ -121,7 +121,7 @@ internal sealed class EtcdServices : IDisposable
             return Refuse(EtcdException.UnknownMethod(path));
         if (_member.Ended.IsCancellationRequested)
             return Refuse(EtcdException.Stopped());
-        if (call.RequiresLeader && !_member.HasLeader)
+        if (call.RequiresLeader && _member is { HasLeader: false, MayFindLeader: false })
             return Refuse(EtcdException.NoLeader());
         call.Begin(found.Setup);
         return found.Method.Waits ? RunWaitingAsync(found.Method, call) : RunMethodAsync(found.Method, call);
@@ -152,12 +152,10 @@ internal sealed class EtcdServices : IDisposable
     /// <summary>Runs a call without a time limit. It ends with the member, its leader or the caller's token.</summary>
     private async Task<EtcdException?> RunWaitingAsync(Method method, Call call)
     {
-        using var onEnd = call.FailSoonOn(EtcdException.Stopped, _member.Ended);
+        // A stream of watches ends itself, after its last responses.
+        using var onEnd = method.SendsEvents ? default : call.FailSoonOn(EtcdException.Stopped, _member.Ended);
         using var onLoss = method.IsStream && call.RequiresLeader
             ? call.FailSoonOn(EtcdException.NoLeader, _member.LeaderLost)
-            : default;
-        using var onBehind = method.Needs == MemberNeed.Current
-            ? call.FailSoonOn(EtcdException.Elsewhere, _member.Mover.FellBehind)
             : default;
         using var onTokensEnded = !string.IsNullOrEmpty(call.Token)
             ? call.FailSoonOn(Tokens.Invalid, _rules.TokensEnded)
@@ -172,6 +170,8 @@ internal sealed class EtcdServices : IDisposable
         EtcdException? failure = null;
         try
         {
+            if (call.RequiresLeader)
+                await _member.RequireLeaderAsync(call);
             if (!method.ServesOnLearner)
                 _memberRules.RequireVoter();
             await _member.Mover.RequireAsync(_memberRules.NeedOf(method), call);
@@ -179,7 +179,7 @@ internal sealed class EtcdServices : IDisposable
             call.MayMove = method is { Needs: MemberNeed.FirstRead } or { Needs: MemberNeed.Leader, Waits: false };
             _memberRules.RequireFiles(method);
             if (_rules.Current is null && (!method.ServesAlone || _memberRules.NeedsLogin))
-                await WaitForUsersAsync(call);
+                await WaitForUsersAsync(method, call);
             if (method is { ReservesFirst: true, Waits: false })
                 await call.ReserveAsync(AnswerSize.Unknown);
             await method.RunAsync(call);
@@ -206,9 +206,12 @@ internal sealed class EtcdServices : IDisposable
         return failure;
     }
 
-    private async Task WaitForUsersAsync(Call call)
+    private async Task WaitForUsersAsync(Method method, Call call)
     {
         using var onEnd = call.FailSoonOn(EtcdException.Stopped, _member.Ended);
+        using var onStall = method.Needs == MemberNeed.Progress
+            ? call.FailSoonOn(EtcdException.Elsewhere, _member.Mover.Stalled)
+            : default;
         await _users.WaitUntilKnownAsync(call.Cancellation);
     }
 

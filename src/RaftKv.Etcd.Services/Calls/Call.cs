@@ -110,6 +110,9 @@ internal abstract class Call : IClientFlow, IWriteCaller
     /// <summary>Whether the call has surely proposed nothing, so that its client may repeat it elsewhere.</summary>
     public bool MayMove { get; set; }
 
+    /// <inheritdoc cref="Method.IsStream"/>
+    public bool IsStream => _setup is { IsStream: true };
+
     private ExitQueue Exit => _setup!.Exit;
 
     private Reservation Reservation => _reservation ??= new Reservation(Exit, this);

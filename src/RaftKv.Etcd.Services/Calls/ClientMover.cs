@@ -1,42 +1,40 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Server;
 
 namespace RaftKv.Etcd.Calls;
 
-/// <summary>Sends the clients of a member that is not current to the other members.</summary>
-/// <remarks>
-/// Each refusal waits for a heartbeat interval. If no member can serve, the hundred attempts of etcd's Go client then
-/// outlast an election. And a member that recovers meanwhile keeps its clients.
-/// </remarks>
+/// <summary>Holds the calls that a member cannot serve now, and then sends their clients elsewhere.</summary>
 internal sealed class ClientMover : IDisposable
 {
     private readonly ReplicaCondition _condition;
     private readonly PendingProposals<KvResult> _proposals;
+    private readonly RaftOptions _options;
     private readonly TimeProvider _time;
-    private readonly TimeSpan _delay;
     private readonly ITimer _timer;
-    private CancellationTokenSource _leaving = new();
     private CancellationTokenSource _fellBehind = new();
+    private CancellationTokenSource _stalled = new();
+    private bool _isDisposed;
 
     public ClientMover(Replica<KvResult> replica, TimeProvider time)
     {
         _condition = replica.Condition;
         _proposals = replica.Proposals;
+        _options = replica.Raft.Options;
         _time = time;
-        _delay = replica.Raft.Options.HeartbeatInterval;
-        _timer = time.CreateIdleTimer(() => Fire(ref _fellBehind));
+        _timer = time.CreateIdleTimer(MoveClients);
         _condition.ServingChanged += OnServingChanged;
     }
 
     /// <inheritdoc cref="ReplicaCondition.Serves"/>
     public bool Serves => _condition.Serves;
 
-    /// <summary>Ends shortly before <see cref="FellBehind"/>, so that a stream can send its last responses.</summary>
-    public CancellationToken Leaving => _leaving.Token;
-
-    /// <summary>Ends the next time that the calls which wait for this member's state must go elsewhere.</summary>
+    /// <summary>Ends the next time that the reads which wait for this member's state must go elsewhere.</summary>
     public CancellationToken FellBehind => _fellBehind.Token;
+
+    /// <summary>Ends when the streams of changes must go elsewhere, too.</summary>
+    public CancellationToken Stalled => _condition.Level == ServiceLevel.None ? new(canceled: true) : _stalled.Token;
 
     /// <summary>Whether this member has what a call needs.</summary>
     public bool Admits(MemberNeed need)
@@ -48,16 +46,18 @@ internal sealed class ClientMover : IDisposable
             MemberNeed.None => true,
             MemberNeed.FirstRead => _condition.HasServed,
             MemberNeed.Leader => _condition.HasServed && _condition.ReachesLeader,
+            MemberNeed.Progress => _condition.KeepsWatches,
             _ => false,
         };
     }
 
-    /// <summary>Refuses a request if this member lacks what it needs. Nothing of it may be proposed yet.</summary>
+    /// <summary>Waits until this member has what a request needs, or refuses it. Nothing may be proposed yet.</summary>
     /// <exception cref="EtcdException">The client should try another member.</exception>
-    public ValueTask RequireAsync(MemberNeed need, Call call) => Admits(need) ? default : RefuseLaterAsync(need, call);
+    public ValueTask RequireAsync(MemberNeed need, Call call) => Admits(need) ? default : HoldAsync(need, call);
 
     public void Dispose()
     {
+        _isDisposed = true;
         _condition.ServingChanged -= OnServingChanged;
         _timer.Dispose();
     }
@@ -69,32 +69,48 @@ internal sealed class ClientMover : IDisposable
         fired.Cancel();
     }
 
-    private async ValueTask RefuseLaterAsync(MemberNeed need, Call call)
+    private async ValueTask HoldAsync(MemberNeed need, Call call)
     {
-        // All members may have just started. Then no other one would do better.
+        var began = _time.GetTimestamp();
         do
         {
-            await Task.Delay(_delay, _time, call.Cancellation);
+            await Task.Delay(_options.HeartbeatInterval, _time, call.Cancellation);
+            if (!_isDisposed && Admits(need))
+                return;
         }
-        while (_condition.AwaitsFirstElection);
+        while (!_isDisposed && _time.GetElapsedTime(began) < HoldOf(need, call));
 
-        if (Admits(need))
-            return;
         // etcd's alerts expect a write without a leader to count.
         if (need == MemberNeed.Leader)
             _proposals.CountFailed();
         throw EtcdException.Elsewhere();
     }
 
+    /// <summary>The time after which a call is refused, unless the member has recovered.</summary>
+    private TimeSpan HoldOf(MemberNeed need, Call call)
+    {
+        // etcd's Go client opens a watch again without a pause, and gives a call a hundred attempts. A member that
+        // reaches no leader cannot tell whether any other one does.
+        if (_condition.Level != ServiceLevel.Waiting)
+            return need == MemberNeed.Progress || !_condition.ReachesLeader ? _options.Hiccup / 2 : TimeSpan.Zero;
+        // etcdctl gives its first renewal three seconds.
+        if (need == MemberNeed.Leader && call.IsStream)
+            return _options.Hiccup;
+        return _condition.ReachesLeader ? _options.LongestHold : TimeSpan.MaxValue;
+    }
+
+    /// <summary>Calls must not end in the middle of the replica's turn.</summary>
     private void OnServingChanged()
     {
-        if (Serves)
-        {
-            _timer.Stop();
-            return;
-        }
+        if (_condition.Level >= ServiceLevel.WatchesOnly)
+            _timer.FireIn(TimeSpan.Zero);
+    }
 
-        _timer.FireIn(_delay);
-        Fire(ref _leaving);
+    private void MoveClients()
+    {
+        if (_condition.Level >= ServiceLevel.WatchesOnly)
+            Fire(ref _fellBehind);
+        if (_condition.Level == ServiceLevel.None)
+            Fire(ref _stalled);
     }
 }

@@ -12,6 +12,9 @@ internal enum MemberNeed
     /// <summary>It also reaches a leader, which does the work.</summary>
     Leader,
 
-    /// <summary>It is current, for as long as the call lasts.</summary>
+    /// <summary>It applies the changes in their order, however late, for as long as the stream lasts.</summary>
+    Progress,
+
+    /// <summary>It is current.</summary>
     Current,
 }

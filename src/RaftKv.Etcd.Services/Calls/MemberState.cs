@@ -7,11 +7,9 @@ namespace RaftKv.Etcd.Calls;
 /// <summary>Tells calls that this member cannot serve them any more, so that their clients go to another one.</summary>
 internal sealed class MemberState : IDisposable
 {
-    /// <summary>As in etcd, streams outlast an ordinary election.</summary>
-    private const int TimeoutsWithoutLeader = 3;
-
     private readonly Replica<KvResult> _replica;
     private readonly TimeSpan _electionTimeout;
+    private readonly TimeProvider _time;
     private readonly ITimer _timer;
     private readonly CancellationTokenSource _ended = new();
     private CancellationTokenSource _leaderLost = new();
@@ -21,6 +19,7 @@ internal sealed class MemberState : IDisposable
     public MemberState(Replica<KvResult> replica, TimeProvider time, TimeSpan electionTimeout)
     {
         (_replica, _electionTimeout) = (replica, electionTimeout);
+        _time = time;
         _timer = time.CreateIdleTimer(Check);
         Mover = new ClientMover(replica, time);
         replica.Notices.Changed += ArmIfInDoubt;
@@ -35,6 +34,12 @@ internal sealed class MemberState : IDisposable
     /// their watches end for good if they are refused.
     /// </summary>
     public bool HasLeader => _replica.Raft.ExpectsLeader;
+
+    /// <summary>Whether a lack of a leader may still be a hiccup, or this member's start.</summary>
+    public bool MayFindLeader => _timeouts < TimeoutsWithoutLeader && !Mover.Stalled.IsCancellationRequested;
+
+    /// <summary>Whether this member was told to stop.</summary>
+    public bool IsStopping { get; private set; }
 
     /// <summary>Ends the next time that this member has known no leader for several election time-outs.</summary>
     public CancellationToken LeaderLost => _leaderLost.Token;
@@ -51,9 +56,27 @@ internal sealed class MemberState : IDisposable
     /// <summary>Raised once, when this member learns that its removal is committed.</summary>
     public event Action? Removed;
 
+    /// <summary>Calls that require a leader outlast a hiccup and the election after it.</summary>
+    private int TimeoutsWithoutLeader => 2 + (int)Math.Ceiling(_replica.Raft.Options.Hiccup / _electionTimeout);
+
+    /// <summary>Lets a call that requires a leader wait for one, while <see cref="MayFindLeader"/>.</summary>
+    /// <exception cref="EtcdException">There is no leader, or this member stops.</exception>
+    public async ValueTask RequireLeaderAsync(Call call)
+    {
+        while (!HasLeader)
+        {
+            if (_ended.IsCancellationRequested)
+                throw EtcdException.Stopped();
+            if (!MayFindLeader)
+                throw EtcdException.NoLeader();
+            await Task.Delay(_replica.Raft.Options.HeartbeatInterval, _time, call.Cancellation);
+        }
+    }
+
     /// <summary>Ends the calls that wait. The tokens stay usable, because calls may still be ending.</summary>
     public void Dispose()
     {
+        IsStopping = true;
         _replica.Notices.Changed -= ArmIfInDoubt;
         _replica.Ended -= _ended.Cancel;
         _timer.Dispose();

@@ -19,7 +19,7 @@ internal sealed class ElectionService(Store store, WaitingQueue queue, CallAcces
         Method.SelfChecking("/v3electionpb.Election/Leader", "election/leader", LeaderRequest.Parser, LeaderAsync),
         Method.Stream("/v3electionpb.Election/Observe", "election/observe", LeaderRequest.Parser, ObserveAsync)
             with
-        { Needs = MemberNeed.Current },
+        { Needs = MemberNeed.Progress },
         Method.SelfChecking("/v3electionpb.Election/Resign", "election/resign", ResignRequest.Parser, ResignAsync));
 
     private static KvRequest Put(LeaderKey leader, ByteString value) =>
@@ -51,7 +51,7 @@ internal sealed class ElectionService(Store store, WaitingQueue queue, CallAcces
         catch
         {
             // The next candidate must not wait for one that has given up.
-            await queue.LeaveAsync(IfSame(leader, Delete(leader)));
+            await queue.LeaveAsync(IfSame(leader, Delete(leader)), request.Lease, call);
             throw;
         }
     }
@@ -84,6 +84,7 @@ internal sealed class ElectionService(Store store, WaitingQueue queue, CallAcces
     /// <summary>Tells the present leader, and then each new leader and each new value.</summary>
     private async Task ObserveAsync(Call call)
     {
+        using var onStall = call.FailSoonOn(EtcdException.Elsewhere, store.Mover.Stalled);
         if (await call.ReadAsync(LeaderRequest.Parser) is not { } request)
             return;
         if (call.Access is { } caller)

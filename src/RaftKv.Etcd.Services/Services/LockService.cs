@@ -27,7 +27,7 @@ internal sealed class LockService(Store store, WaitingQueue queue)
         catch
         {
             // The next one must not wait for a client that has given up.
-            await queue.LeaveAsync(Delete(own.Key));
+            await queue.LeaveAsync(Delete(own.Key), request.Lease, call);
             throw;
         }
     }

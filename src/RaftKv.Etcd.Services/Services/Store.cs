@@ -97,6 +97,9 @@ internal sealed class Store
     /// <inheritdoc cref="MemberState.Mover"/>
     public ClientMover Mover => _member.Mover;
 
+    /// <inheritdoc cref="MemberState.IsStopping"/>
+    public bool IsStopping => _member.IsStopping;
+
     /// <summary>The Clerk inside the node.</summary>
     public Clerk Clerk { get; }
 

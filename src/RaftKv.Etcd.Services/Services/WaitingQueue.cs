@@ -69,9 +69,14 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
         return position.IsQueued ? position.Revision : throw Failures.LeaseNotFound();
     }
 
-    /// <summary>Tries to delete the key of a call that has failed.</summary>
-    public async Task LeaveAsync(KvRequest deletion)
+    /// <summary>
+    /// Tries to delete the key of a call that has failed. After a stop, as after a crash, the key of a client's own
+    /// lease stays, so that the next call with that lease has the same place.
+    /// </summary>
+    public async Task LeaveAsync(KvRequest deletion, long askedLease, Call call)
     {
+        if (askedLease != 0 && store.IsStopping && call.Cancelled.Status == GrpcStatus.Unavailable)
+            return;
         try
         {
             await store.ExecuteAsync(deletion, CancellationToken.None);

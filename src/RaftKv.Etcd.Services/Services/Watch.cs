@@ -60,6 +60,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     /// <summary>Whether the watch has read all its changes up to the store's present revision.</summary>
     public bool IsCurrent => Waiting is { IsWaiting: true };
 
+    /// <summary>A revision up to which the client has all changes, even if further ones wait to be read.</summary>
+    public long QuietThrough => UnsentBytes > 0 ? 0 : Math.Max(Next, Waiting?.Revision ?? 0) - 1;
+
     /// <summary>The approximate memory of a watch without events.</summary>
     public static long MemoryOf(WatchCreateRequest request) =>
         ObjectsBytes + request.Key.Length + (request.RangeEnd.IsEmpty ? request.Key : request.RangeEnd).Length;

@@ -8,7 +8,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Watch</c>. One stream carries many watches.</summary>
-internal sealed class WatchService(Store store, CallAccess access, WatchCounts counts)
+internal sealed class WatchService(Store store, CallAccess access, WatchCounts counts, CancellationToken memberEnded)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
@@ -19,17 +19,19 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
             await using var watches = new WatchSet(
                 store, counts, create => Denial(call, create), range => access.MayStillRead(range, call));
             using var onChangedUsers = access.OnChange(watches.CheckPermissionsSoon);
-            using var onLeaving = store.Mover.Leaving.Register(watches.ReportLastProgress);
+            using var end = new WatchEnd(watches, call, store.Platform.Time, store.Replica.Raft.Options.Hiccup / 4);
+            using var onStall = store.Mover.Stalled.Register(() => end.Begin(EtcdException.Elsewhere()));
+            using var onStop = memberEnded.Register(() => end.Begin(EtcdException.Stopped()));
             counts.Streams++;
             try
             {
-                await call.RunDuplexAsync(() => ReceiveAsync(call, watches), () => SendAsync(call, watches));
+                await call.RunDuplexAsync(() => ReceiveAsync(call, watches), () => SendAsync(call, watches, end));
             }
             finally
             {
                 counts.Streams--;
             }
-        }) with { SendsEvents = true, Needs = MemberNeed.Current },
+        }) with { SendsEvents = true, Needs = MemberNeed.Progress },
     ];
 
     /// <summary>Reads the requests. Their end does not end the watches.</summary>
@@ -47,7 +49,7 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
         }
     }
 
-    private async Task SendAsync(Call call, WatchSet watches)
+    private async Task SendAsync(Call call, WatchSet watches, WatchEnd end)
     {
         AnswerSize? wanted = null;
         while (await watches.WaitAsync(call.Cancellation))
@@ -58,6 +60,8 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
                 () => WriteNext(call, watches, ref wanted), call, store.Turns.Watches);
             if (hasResponses && !await call.TryFlushAsync())
                 return;
+            if (watches.HasReportedLastProgress)
+                end.Complete();
         }
     }
 

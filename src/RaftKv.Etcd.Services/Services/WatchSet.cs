@@ -39,11 +39,16 @@ internal sealed class WatchSet(
     private long _nextId;
     private bool _isProgressAsked;
     private bool _isProgressDue;
-    private bool _isLeaving;
+
+    // The watches that are still to get their last progress; null while the stream goes on.
+    private Queue<Watch>? _leaving;
 
     // Progress waits for the writes that this member had answered when it was asked for.
     private long _leastProgress;
     private WaitingWatches.Waiting? _progressWait;
+
+    /// <summary>Whether <see cref="Take"/> has returned all that <see cref="ReportLastProgress"/> asked for.</summary>
+    public bool HasReportedLastProgress => _leaving is { Count: 0 };
 
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
     /// <param name="request">The request.</param>
@@ -76,13 +81,12 @@ internal sealed class WatchSet(
     }
 
     /// <summary>
-    /// Tells each quiet watch the present revision, because its stream is about to end. Otherwise it would resume at
-    /// its last event, which the next member may have compacted.
+    /// Tells each quiet watch how far it has come, and sends nothing else from now on, so the stream must end.
+    /// Otherwise a watch would resume at its last event, which the next member may have compacted.
     /// </summary>
     public void ReportLastProgress()
     {
-        _isLeaving = true;
-        _dueForProgress = new(_watches.Values);
+        _leaving = new(_watches.Values);
         Signal();
     }
 
@@ -112,6 +116,18 @@ internal sealed class WatchSet(
     /// <param name="batch">Limits and counts their memory.</param>
     public List<WatchResponse> Take(EventBatch batch)
     {
+        if (_leaving is null)
+            Serve(batch);
+        else
+            SendLastProgress(_leaving);
+        // An idle stream must not keep its last events in memory.
+        var responses = _responses;
+        _responses = [];
+        return responses;
+    }
+
+    private void Serve(EventBatch batch)
+    {
         while (_requests.Count > 0 && !Turns.IsSliceOver && batch.HasRoomAfter(_responses.Count))
         {
             var asked = _requests.Take();
@@ -140,10 +156,23 @@ internal sealed class WatchSet(
         ReportProgress();
         if (_behind.Count + _requests.Count + _unchecked.Count > 0 || _haveUsersChanged)
             Signal();
-        // An idle stream must not keep its last events in memory.
-        var responses = _responses;
-        _responses = [];
-        return responses;
+    }
+
+    private void SendLastProgress(Queue<Watch> watches)
+    {
+        while (watches.TryDequeue(out var watch))
+        {
+            Turns.Add(MessageWork);
+            var reached = watch.IsCurrent ? Revision : Math.Min(Revision, watch.QuietThrough);
+            // Older Go clients resume at the revision of a report, and would get its event twice.
+            if (!watch.HasEnded && watch.LastEvent < reached)
+                _responses.Add(new WatchResponse { Header = store.Header(reached), WatchId = watch.Id });
+            if (Turns.IsSliceOver)
+                break;
+        }
+
+        if (watches.Count > 0)
+            Signal();
     }
 
     private void CheckPermissions()
@@ -309,8 +338,6 @@ internal sealed class WatchSet(
     {
         if (Revision < _leastProgress)
         {
-            if (_isLeaving)
-                ReportDueProgress();
             if (_progressWait is not { IsWaiting: true })
                 _progressWait = store.Watches.Subscribe(new KvScan(), Revision + 1, _ => Signal());
             return;
@@ -335,9 +362,7 @@ internal sealed class WatchSet(
         while (_dueForProgress.TryDequeue(out var watch))
         {
             Turns.Add(1);
-            // Older Go clients resume at the revision of a report, and would get its event twice.
-            var isWanted = _isLeaving ? watch.LastEvent < Revision : watch is { WantsProgress: true, IsSilent: true };
-            if (isWanted && watch.IsCurrent && !IsAhead(watch))
+            if (watch is { WantsProgress: true, IsSilent: true, IsCurrent: true } && !IsAhead(watch))
                 Send(watch.Id, new WatchResponse());
             watch.IsSilent = true;
             if (Turns.IsSliceOver)
@@ -346,8 +371,6 @@ internal sealed class WatchSet(
 
         if (_dueForProgress.Count > 0)
             Signal();
-        else
-            _isLeaving = false;
     }
 
     /// <summary>

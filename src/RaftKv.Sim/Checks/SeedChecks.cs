@@ -180,9 +180,25 @@ internal static class SeedChecks
     public static SeedCheck SickMinority { get; } = new(
         "clients beside a sick minority", "SickMinorityPhase.cs",
         "In a new cluster, Clerks and etcd's Go client get their calls, events, locks and renewals within ten election "
-        + "timeouts. No removal counts on a voter that stores nothing")
+        + "timeouts. No removal counts on a voter that stores nothing. No member is wrong about itself")
     {
         DrawnBy = new("three in ten: the focus `sick`", seed => seed.SickMinority is not null),
+    };
+
+    public static SeedCheck Hiccups { get; } = new(
+        "clients beside a short fault", "HiccupPhase.cs",
+        "In a new cluster, a hiccup, a restart or a follower that lags costs no call, watch or place in a lock, also "
+        + "with one endpoint or without retries. No member is wrong about itself")
+    {
+        DrawnBy = new("a tenth: the focus `hiccups`", seed => seed.Hiccup is not null),
+    };
+
+    public static SeedCheck RareBranches { get; } = new(
+        "a rare branch", "RareBranchPhase.cs",
+        "In a new cluster, a forwarded command runs once, a wiped learner gets its data, a removed member learns of "
+        + "that, and a failed transfer is reported")
+    {
+        DrawnBy = new("a tenth: the focus `aimed`", seed => seed.RareBranch is not null),
     };
 
     public static SeedCheck Protocol { get; } = new(

@@ -235,6 +235,24 @@ internal enum Situation
 
     /// <summary>The operator makes one server's state the truth for all.</summary>
     ClassTrusted,
+
+    /// <summary>A follower is behind and advances, while the leader has compacted what its watches need.</summary>
+    LateMemberKeepsWatches,
+
+    /// <summary>The answer to a forwarded command is lost, and then its leader is replaced.</summary>
+    PlacementLostWithLeader,
+
+    /// <summary>A demoted voter loses its disk in an idle cluster, and gets the data again.</summary>
+    DemotedVoterRefilled,
+
+    /// <summary>A leader tells a member of its removal.</summary>
+    RemovedMemberTold,
+
+    /// <summary>A member learns from the others that they have removed it while it was cut off.</summary>
+    MissedRemovalNoticed,
+
+    /// <summary>The successor of a transfer deposes the leader, and then is not elected.</summary>
+    SuccessorLosesElection,
 }
 
 /// <summary>The situations that one run has reached.</summary>

@@ -24,6 +24,8 @@ internal static class ServerOptions
                     Id = member.Id,
                     ElectionTimeout = configuration.ElectionTimeout,
                     HeartbeatInterval = configuration.Raft.HeartbeatInterval,
+                    // The faults of a seed are too short for real seconds. This is the ratio of etcd's flags.
+                    Hiccup = configuration.ElectionTimeout * 2,
                     PreVote = (configuration.Raft.PreVoters >> member.Id.Value & 1) == 1,
                     CheckQuorum = (configuration.Raft.QuorumCheckers >> member.Id.Value & 1) == 1,
                     ElectionPriority = configuration.Raft.LowPriority == member.Id.Value

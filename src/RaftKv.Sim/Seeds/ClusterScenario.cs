@@ -32,7 +32,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
     internal override IReadOnlyList<string> Focuses => tested is not null ? [] :
     [
         "consensus", "etcd", "operations", "operator", "parts", "class", "bottleneck", "availability", "directories",
-        "embedded", "disks", "crossed", "shards", "grown", "sick", "commands",
+        "embedded", "disks", "crossed", "shards", "grown", "sick", "hiccups", "aimed", "commands",
     ];
 
     protected override IEnumerable<Func<SeedConfiguration, SeedConfiguration>> Simplifications =>
@@ -60,6 +60,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         "shards" => ((SeedConfiguration)settings).Shards > 0,
         "grown" => ((SeedConfiguration)settings).Operator is { Grows: true },
         "sick" => ((SeedConfiguration)settings).SickMinority is not null,
+        "hiccups" => ((SeedConfiguration)settings).Hiccup is not null,
+        "aimed" => ((SeedConfiguration)settings).RareBranch is not null,
         "commands" => ((SeedConfiguration)settings).Operations is { HasTally: true },
         _ => base.HasFocus(settings, focus),
     };
@@ -123,6 +125,7 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
             return;
         }
 
+        Situations situations;
         try
         {
             // It comes first, because it finds a bug sooner than a cluster does, and tells it more briefly.
@@ -131,7 +134,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
                 return;
             using var spans = SeedChecks.Spans.TryBegin(run, settings) ? new SpanCheck(run.World) : null;
             var simulation = new Simulation(run, settings, tested);
-            QueueSituations.CountIn(simulation.Cluster.Situations);
+            situations = simulation.Cluster.Situations;
+            QueueSituations.CountIn(situations);
             watch?.Invoke(run.World, simulation.Cluster);
             simulation.Run();
             if (run.World.Failure is null)
@@ -143,5 +147,8 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         }
 
         SeedChecks.SickMinority.Run(run, settings, () => new SickMinorityPhase(run, settings.SickMinority!).Run());
+        SeedChecks.Hiccups.Run(run, settings, () => new HiccupPhase(run.World, settings.Hiccup!, situations).Run());
+        SeedChecks.RareBranches.Run(
+            run, settings, () => new RareBranchPhase(run.World, situations).Run(settings.RareBranch!.Value));
     }
 }

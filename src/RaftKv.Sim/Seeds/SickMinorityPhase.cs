@@ -48,7 +48,7 @@ internal sealed class SickMinorityPhase
         _etcd = new TimedEtcdClients(_world, _cluster, _check);
     }
 
-    private static TimeSpan Timeout => PlainCluster.Timeout;
+    private TimeSpan Timeout => _cluster.Timeout;
 
     /// <summary>The members at which waiting clients begin: the sick ones, and a healthy one.</summary>
     private IEnumerable<int> Starts => Enumerable.Range(0, _sicknesses.Length + 1);
@@ -59,10 +59,9 @@ internal sealed class SickMinorityPhase
     public void Run()
     {
         AddToResult();
-        foreach (var host in _world.Nodes.ToArray())
-            host.Crash(isPowerLoss: false);
         _cluster.Start();
-        ChooseLeader(_cluster.Machines[_settings.HitsLeader ? 0 : ^1]);
+        _cluster.ChooseLeader(_cluster.Machines[_settings.HitsLeader ? 0 : ^1]);
+        new MemberClaims(_world, _cluster).Watch();
         StartClients();
         var members = new SickMembers(_world, _cluster.Hosts, Timeout) { HealthyLink = PlainCluster.Link };
         foreach (var (victim, sickness) in _cluster.Machines.Zip(_sicknesses))
@@ -73,7 +72,7 @@ internal sealed class SickMinorityPhase
         else if (!SickMinoritySettings.HasSlowLinks(_settings.First))
             _etcd.FlawlessFrom = _world.Now + (Timeout * AvailabilityCheck.LimitInTimeouts);
         _world.Sleep(Timeout * ReleaseAt);
-        Post(ReleaseLocksAsync);
+        _cluster.Post(ReleaseLocksAsync);
         var stored = _cluster.Machines[0].Server?.Replica.Raft.DurableIndex;
         _world.Sleep(Timeout * (End - ReleaseAt));
         _check.Stop();
@@ -95,15 +94,6 @@ internal sealed class SickMinorityPhase
         };
     }
 
-    private void ChooseLeader(Machine wanted)
-    {
-        while (_cluster.Leader is var leader && leader != wanted)
-        {
-            leader?.Post(server => server.Replica.TransferAsync(wanted.Member.Id));
-            _world.Sleep(Timeout / 10);
-        }
-    }
-
     private void StartClients()
     {
         var clerks = new TimedClerks(_world, _cluster, _check);
@@ -112,9 +102,9 @@ internal sealed class SickMinorityPhase
             Await(() => _etcd.InsistAsync(admin, "a put", KeyRequests.Put(name + TimedEtcdClients.Holder, "")));
         foreach (var first in Starts)
         {
-            Post(() => _etcd.WatchAsync(first));
-            Post(() => _etcd.KeepAliveAsync(first));
-            Post(() => clerks.WatchAsync(first, _etcd));
+            _cluster.Post(() => _etcd.WatchAsync(first));
+            _cluster.Post(() => _etcd.KeepAliveAsync(first));
+            _cluster.Post(() => clerks.WatchAsync(first, _etcd));
             AddWaiter($"the mutex from {_cluster.Hosts[first]}", () => _etcd.WaitWithWatchAsync(first, WatchedLock));
             var name = $"{MembersLock}{first}";
             if (ReachesLeader(first))
@@ -122,8 +112,8 @@ internal sealed class SickMinorityPhase
         }
 
         AddWaiter("a Clerk's lock", () => clerks.HandLockOnAsync(first: 0, _release.Task));
-        Post(_etcd.CallSteadilyAsync);
-        Post(clerks.CallSteadilyAsync);
+        _cluster.Post(_etcd.CallSteadilyAsync);
+        _cluster.Post(clerks.CallSteadilyAsync);
         _world.Sleep(Timeout / 2);
         // A quiet watch that moves must then resume behind its last event.
         var compaction = new CompactionRequest { Revision = _cluster.Machines.Min(RevisionOf) };
@@ -146,7 +136,7 @@ internal sealed class SickMinorityPhase
     private async Task ReleaseLocksAsync()
     {
         foreach (var (name, hasLock) in _waiters)
-            Post(() => TimeAsync(name, hasLock));
+            _cluster.Post(() => TimeAsync(name, hasLock));
         _release.SetResult();
         // The waiters' time runs, so the holders ask a healthy member.
         var holders = _cluster.NewGoClient(first: 0);
@@ -181,13 +171,5 @@ internal sealed class SickMinorityPhase
             _world.Fail(KeptQuorum.Property, $"{leader.Host} removes {healthy.Host}, but {sick.Host} stores nothing");
     }
 
-    private void Await(Func<Task> work)
-    {
-        Task? running = null;
-        Post(() => running = work());
-        _world.Await("a call before the fault", () => running is { IsCompleted: true });
-    }
-
-    /// <summary>Begins work on the clients' host. An exception fails the seed.</summary>
-    private void Post(Func<Task> work) => _cluster.ClientHost.Post(async void () => await work());
+    private void Await(Func<Task<IMessage?>> call) => _cluster.Await("a call before the fault", call);
 }

@@ -22,7 +22,7 @@ internal static class ClusterSimplifications
         old => old with { ClusterFaults = old.ClusterFaults with { SpareDiskBytes = 0 } },
         old => old with { SpareBytesOfNewDisks = 0 },
         old => old with { FloodEvery = default },
-        old => old with { SickMinority = null },
+        old => old with { SickMinority = null, Hiccup = null, RareBranch = null },
         Workload(old => old with { ReadProbeEvery = default }),
         Workload(old => old with { IdleEvery = default }),
         old => old with { VariesOptions = false },

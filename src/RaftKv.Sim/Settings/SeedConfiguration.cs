@@ -126,6 +126,14 @@ internal sealed record SeedConfiguration : ScenarioSettings
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public SickMinoritySettings? SickMinority { get; init; }
 
+    /// <summary>The last phase, whose fault no client may notice; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public HiccupSettings? Hiccup { get; init; }
+
+    /// <summary>The branch at which the last phase aims its faults; null: none.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public RareBranch? RareBranch { get; init; }
+
     /// <summary>How machines come back without their directories; null: they do not.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DirectorySettings? Directories { get; init; }

@@ -19,6 +19,9 @@ internal static class SeedKinds
     /// <summary>The kinds with a plan of their own have no last phase, so this leaves over a quarter of all.</summary>
     private const int TenthsWithSickMinority = 3;
 
+    /// <summary>One in this many of the other seeds ends with a hiccup, and one with a rare branch.</summary>
+    private const int SeedsPerOtherPhase = 6;
+
     /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
     private static readonly (int Weight, SeedKind Kind)[] _plain =
     [
@@ -49,9 +52,7 @@ internal static class SeedKinds
         };
         if (choose.Choose("crossed", SeedsPerCrossing) == 0)
             seed = Crossings.AddFaults(seed, choose);
-        var hasLastPhase = kind is not (SeedKind.FixedDisks or SeedKind.Bottleneck)
-            && choose.Choose("sick minority", 10) < TenthsWithSickMinority;
-        return hasLastPhase ? seed with { SickMinority = SickMinoritySettings.Draw(choose) } : seed;
+        return kind is SeedKind.FixedDisks or SeedKind.Bottleneck ? seed : DrawLastPhase(seed, choose);
     }
 
     /// <summary>Draws the settings of a seed that tests a user's class, and not the servers.</summary>
@@ -61,6 +62,18 @@ internal static class SeedKinds
         var choices = ChoicesOf(kind, choose);
         return (choices with { Kind = kind, HostsClass = true, Faults = choices.Faults.WithoutBackground() })
             .Draw(choose);
+    }
+
+    private static SeedConfiguration DrawLastPhase(SeedConfiguration seed, IDecisions choose)
+    {
+        if (choose.Choose("sick minority", 10) < TenthsWithSickMinority)
+            return seed with { SickMinority = SickMinoritySettings.Draw(choose) };
+        return choose.Choose("other last phase", SeedsPerOtherPhase) switch
+        {
+            0 => seed with { Hiccup = HiccupSettings.Draw(choose) },
+            1 => seed with { RareBranch = Pick(choose, "rare branch", Enum.GetValues<RareBranch>()) },
+            _ => seed,
+        };
     }
 
     /// <summary>Draws the features of a seed of some kind, and returns the choices for its other settings.</summary>

@@ -37,7 +37,7 @@ public sealed class LocalReadTests
 
         // No other member can defragment this one.
         var moves = method != "Defragment";
-        var (text, seconds) = moves ? (EtcdException.Elsewhere().Message, 1) : ("etcdserver: no leader", 5);
+        var (text, seconds) = moves ? (EtcdException.Elsewhere().Message, 2.6) : ("etcdserver: no leader", 5);
         Assert.Equal(text, (await call.End)?.Message);
         Assert.InRange((rig.Now - began).TotalSeconds, seconds - 0.1, seconds + 0.01);
     });

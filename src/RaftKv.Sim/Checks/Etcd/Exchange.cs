@@ -53,9 +53,6 @@ internal sealed class Exchange(string name, int member, string path)
     public bool WasNotBegun => FoundNoServer
         || Error is { Code: (int)GrpcStatus.Unavailable, Text: "there is no connection available" };
 
-    /// <summary>Whether the member has fallen behind during the call. It then reports progress unasked.</summary>
-    public bool HasMemberFallenBehind { get; set; }
-
     /// <summary>Whether the server knew that all members are upgraded; null if it learnt that meanwhile.</summary>
     public bool? WasUpgraded { get; set; } = true;
 

@@ -61,10 +61,17 @@ internal sealed class WatchCheck(
             return Cancel(watch, response);
         if (response.Events.Count > 0)
             return Events(watch, response);
-        return watch.Request.ProgressNotify || call.HasMemberFallenBehind
+        return watch.Request.ProgressNotify || IsLastProgress(watch, response)
             ? Progress(watch, response)
-            : new(EtcdProperties.Progress, "it has not asked for progress", watch);
+            : new(EtcdProperties.Progress, "it has not asked for progress, and needs none to resume", watch);
     }
+
+    /// <summary>Whether the watch has had no event of that revision, and only the reports of others follow.</summary>
+    private bool IsLastProgress(Watch watch, WatchResponse response) => response.Header.Revision > watch.LastEvent
+        && call.Responses.Select(each => (WatchResponse)each.Message)
+            .SkipWhile(each => !ReferenceEquals(each, response)).Skip(1)
+            .All(later => later is { Events.Count: 0, Created: false, Canceled: false, WatchId: not -1 }
+                && later.WatchId != response.WatchId);
 
     private Problem? Create(WatchResponse response)
     {
@@ -112,6 +119,7 @@ internal sealed class WatchCheck(
                 : !watch.Request.PrevKv || !actual.PrevKv.Equals(expected.PrevKv))
                 return Wrong($"the change is {CallText.Of([expected])}, not {CallText.Of([actual])}");
             watch.Due.Dequeue();
+            watch.LastEvent = actual.Kv.ModRevision;
             watch.Next = actual.Kv.ModRevision + 1;
         }
 
@@ -193,6 +201,9 @@ internal sealed class WatchCheck(
 
         /// <summary>The client knows that it has all changes before this revision.</summary>
         public long Next { get; set; } = start;
+
+        /// <summary>The revision of the last event, or the one before the start.</summary>
+        public long LastEvent { get; set; } = start - 1;
 
         /// <summary>The missing changes of the revision <see cref="Read"/>.</summary>
         public Queue<Event> Due { get; } = [];

@@ -32,10 +32,12 @@ internal sealed class AdministrationOperations(
             || node > configuration.Nodes || configuration.Nodes == 1;
         var since = leaders?.OldestLeadership() ?? job.Began;
         await job.Clerk.TransferLeadershipAsync(node, job.Token);
-        if (node is null || leaders is null)
+        if (leaders is null)
             return;
-        var hasLed = leaders.WasElected(new NodeId(node.Value), since);
-        job.Require(hasLed, Property, "succeeds, but that server has not led");
+        if (node is { } named)
+            job.Require(leaders.WasElected(new NodeId(named), since), Property, "succeeds, but it has not led");
+        else
+            job.Require(leaders.HaveChanged(since), Property, "succeeds, but no other server has led");
     }
 
     public async Task GetMembersAsync(Job job)

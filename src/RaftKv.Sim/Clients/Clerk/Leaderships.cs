@@ -35,6 +35,10 @@ internal sealed class Leaderships
         .DefaultIfEmpty(_world.Now)
         .Min();
 
+    /// <summary>Whether two servers were elected since a time.</summary>
+    public bool HaveChanged(TimeSpan since) =>
+        _elections.Where(election => election.At >= since).DistinctBy(election => election.Leader).Count() > 1;
+
     public bool WasElected(NodeId server, TimeSpan since) =>
         _elections.Exists(election => election.Leader == server && election.At >= since);
 }

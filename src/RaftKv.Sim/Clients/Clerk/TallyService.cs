@@ -18,7 +18,8 @@ namespace RaftKv.Sim.Clients;
 /// </summary>
 internal sealed class TallyService
 {
-    private const string Property = "a proposal's outcome is true";
+    public const string Property = "a proposal's outcome is true";
+
     private const byte Propose = 0, Query = 1, QueryStale = 2, Submit = 3, NoAnswer = 255;
     private const int TimeoutsOfSubmission = 8;
     private const int TimeoutsForWrites = 300;

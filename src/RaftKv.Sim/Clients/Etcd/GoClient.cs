@@ -28,6 +28,9 @@ internal sealed class GoClient(
     private readonly int[] _missedPings = new int[members.Count];
     private bool _isPinging;
 
+    /// <summary>Raised for each attempt.</summary>
+    public event Action<Exchange>? Opened;
+
     /// <summary>The member that gets the next call, if it is connected.</summary>
     public int Turn { get; set; }
 
@@ -40,7 +43,8 @@ internal sealed class GoClient(
         var member = order.FirstOrDefault(IsConnected, Turn % members.Count);
         Turn = member + 1;
         var call = open(request, member);
-        _calls.Add((call, members[member].Generation));
+        _calls.Add((call, members[call.Exchange.Member].Generation));
+        Opened?.Invoke(call.Exchange);
         if (!_isPinging)
             Ping();
         return call;

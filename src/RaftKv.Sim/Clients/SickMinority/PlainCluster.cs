@@ -23,6 +23,8 @@ internal sealed class PlainCluster : IEtcdPorts
     /// <summary>A client takes its responses at once.</summary>
     private const int Window = 64;
 
+    private static readonly TimeSpan _pingInterval = TimeSpan.FromSeconds(1);
+
     private readonly SimWorld _world;
     private readonly Port?[] _ports;
     private int _calls;
@@ -37,7 +39,7 @@ internal sealed class PlainCluster : IEtcdPorts
         ClientHost = world.AddNode("last-clients", _ => { });
     }
 
-    public static TimeSpan Timeout { get; } = TimeSpan.FromSeconds(1);
+    public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(1);
 
     public static LinkConditions Link { get; } = new();
 
@@ -53,9 +55,11 @@ internal sealed class PlainCluster : IEtcdPorts
     public Machine? Leader => Machines.Where(machine => machine.Server?.Replica.Raft.Role == Role.Leader)
         .MaxBy(machine => machine.Server!.Replica.Raft.Term);
 
-    /// <summary>Founds the cluster, and waits until each member serves.</summary>
+    /// <summary>Ends all other processes, founds the cluster, and waits until each member serves.</summary>
     public void Start()
     {
+        foreach (var host in _world.Nodes.ToArray())
+            host.Crash(isPowerLoss: false);
         _world.Network.ConnectDelay = TimeSpan.Zero;
         SimNode[] hosts = [.. Hosts, ClientHost];
         foreach (var link in hosts.SelectMany(from => hosts.Select(to => _world.Network.Link(from.Index, to.Index))))
@@ -73,8 +77,55 @@ internal sealed class PlainCluster : IEtcdPorts
         _world.Await("the founding of the last cluster", () => Machines.All(HasHistory));
     }
 
+    public void ChooseLeader(Machine wanted)
+    {
+        while (Leader is var leader && leader != wanted)
+        {
+            leader?.Post(server => server.Replica.TransferAsync(wanted.Member.Id));
+            _world.Sleep(Timeout / 10);
+        }
+    }
+
+    /// <summary>Stops members as SIGTERM does: first the etcd API has a second to end its calls.</summary>
+    public void StopInOrder(IReadOnlyList<Machine> members)
+    {
+        var ports = members.Select(member => _ports[member.Id - 1]!).ToList();
+        foreach (var port in ports)
+        {
+            port.IsStopping = true;
+            port.Loop.Post(_ => port.Services.Stop(), null);
+        }
+
+        _world.Sleep(Timeout / 100);
+        _world.RunUntil(() => ports.TrueForAll(port => port.Calls.Count == 0), TimeSpan.FromSeconds(1));
+        foreach (var member in members)
+            member.StopInOrder();
+        foreach (var call in ports.SelectMany(port => port.Calls))
+        {
+            call.Exchange.WasMemberLeaving = true;
+            call.Reset();
+        }
+    }
+
+    /// <summary>Begins work on the clients' host. An exception fails the seed.</summary>
+    public void Post(Func<Task> work) => ClientHost.Post(async void () => await work());
+
+    /// <summary>Does work on the clients' host, and runs the world until it has ended.</summary>
+    public T Await<T>(string what, Func<Task<T>> work)
+    {
+        Task<T>? running = null;
+        Post(() => running = work());
+        _world.Await(what, () => running is { IsCompletedSuccessfully: true });
+        return running!.Result;
+    }
+
     /// <summary>Creates a client of the etcd API whose first call goes to some member.</summary>
-    public GoClient NewGoClient(int first) => new(ClientHost, Hosts, Timeout, Open) { Turn = first };
+    public GoClient NewGoClient(int first) =>
+        new(ClientHost, Hosts, _pingInterval, (request, member) => Open(request, member, false)) { Turn = first };
+
+    /// <summary>Creates a client of the etcd API that has only one endpoint.</summary>
+    public GoClient NewGoClientOf(int member, bool requiresLeader = false) =>
+        new(ClientHost, Hosts, _pingInterval, (request, _) => Open(request, member, requiresLeader));
 
     /// <summary>Creates a Clerk that tries some member first. Call it on the clients' host.</summary>
     public Clerk NewClerk(int first) => new(ClientHost.Platform!, new ClerkOptions
@@ -94,8 +145,13 @@ internal sealed class PlainCluster : IEtcdPorts
             Reading = static () => { },
             Sending = static () => { },
             Writing = static _ => { },
-            Ending = static () => { },
+            Ending = () =>
+            {
+                client.Exchange.WasMemberLeaving = port.IsStopping;
+                port.Calls.Remove(client);
+            },
         };
+        port.Calls.Add(client);
         call.Receive(request);
         port.Loop.Post(_ => call.Run(port.Services), null);
         return call;
@@ -104,7 +160,7 @@ internal sealed class PlainCluster : IEtcdPorts
     private static bool HasHistory(Machine machine) => machine.Server is { StateMachine.HasHistory: true };
 
     /// <summary>A small window and small files let a fault of the disk show within a few writes.</summary>
-    private static KvServerOptions OptionsOf(Machine machine) => new()
+    private KvServerOptions OptionsOf(Machine machine) => new()
     {
         ClusterId = SimCluster.ClusterId,
         Address = machine.Address,
@@ -121,9 +177,12 @@ internal sealed class PlainCluster : IEtcdPorts
         },
     };
 
-    private ClientCall Open(IMessage request, int member)
+    private ClientCall Open(IMessage request, int member, bool requiresLeader)
     {
-        var exchange = new Exchange($"last.{++_calls}", member, MethodPaths.Of(request));
+        var exchange = new Exchange($"last.{++_calls}", member, MethodPaths.Of(request))
+        {
+            RequiresLeader = requiresLeader,
+        };
         return new ClientCall(_world, ClientHost, this, exchange, request) { Received = static _ => { } };
     }
 
@@ -134,7 +193,14 @@ internal sealed class PlainCluster : IEtcdPorts
         var hasher = new QuickHasher(platform, () => ++_salts);
         var services = new EtcdServices(node.Server, node.Options, platform, new EtcdLimits(), hasher, "", monitor);
         _ports[position] = new Port(services, loop, monitor, new ClientConnection());
+        Machines[position].Services = services;
     }
 
-    private sealed record Port(EtcdServices Services, SimLoop Loop, MemberMonitor Monitor, ClientConnection Connection);
+    private sealed record Port(EtcdServices Services, SimLoop Loop, MemberMonitor Monitor, ClientConnection Connection)
+    {
+        /// <summary>The calls that the member has not ended yet.</summary>
+        public List<ClientCall> Calls { get; } = [];
+
+        public bool IsStopping { get; set; }
+    }
 }

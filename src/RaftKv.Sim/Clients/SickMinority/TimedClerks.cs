@@ -21,7 +21,7 @@ internal sealed class TimedClerks(SimWorld world, PlainCluster cluster, Availabi
             await TimeAsync("get", clerk.GetAsync("other"));
             await TimeAsync("transaction", clerk.TransactAsync(transaction));
             await TimeAsync("renewal", clerk.KeepLeaseAsync(lease.Id));
-            await Task.Delay(PlainCluster.Timeout * 3, Time);
+            await Task.Delay(cluster.Timeout * 3, Time);
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed class TimedEtcdClients(SimWorld world, PlainCluster cluster, Ava
     private const int LeaseSeconds = 12;
 
     /// <summary>etcdctl gives a command that long.</summary>
-    private static readonly TimeSpan _deadline = PlainCluster.Timeout * 5;
+    private static readonly TimeSpan _deadline = TimeSpan.FromSeconds(5);
 
     /// <summary>Raised with the revision of each acknowledged put of the <see cref="Flag"/>.</summary>
     public event Action<long>? FlagChanged;
@@ -46,7 +46,7 @@ internal sealed class TimedEtcdClients(SimWorld world, PlainCluster cluster, Ava
                 Success = { new RequestOp { RequestPut = KeyRequests.Put("other", "v") } },
             });
             await InsistAsync(client, "a grant", new LeaseGrantRequest { TTL = 3600 });
-            await Task.Delay(PlainCluster.Timeout, Time);
+            await Task.Delay(cluster.Timeout, Time);
         }
     }
 
@@ -75,7 +75,7 @@ internal sealed class TimedEtcdClients(SimWorld world, PlainCluster cluster, Ava
         while (!check.IsOver)
         {
             await check.InsistAsync($"a renewal of the lease from {cluster.Hosts[first]}", RenewAsync, Time);
-            await Task.Delay(PlainCluster.Timeout * 2, Time);
+            await Task.Delay(cluster.Timeout * 2, Time);
         }
 
         async Task<bool> RenewAsync()

@@ -104,7 +104,7 @@ internal sealed class ClassWaiters : IDisposable
 
     private void ReferAllIfOutdated()
     {
-        if (!_gate.KeepsWaiters)
+        if (!_gate.KeepsWaiters || !_replica.Condition.Serves)
             ReferAll();
     }
 

@@ -34,10 +34,10 @@ internal sealed class ReadGate(
     public bool IsOverloaded => machine.Turns.Reads.Waiting + WaitingForPermits >= machine.Sizes.WaitingReplies;
 
     /// <summary>
-    /// Whether a Clerk may wait here for changes. Another server may know more than one that is behind or has no
-    /// leader.
+    /// Whether a Clerk may wait here for changes. Another server may know more than one that does not advance or has
+    /// no leader.
     /// </summary>
-    public bool KeepsWaiters => replica.Raft.ExpectsChanges && replica.Condition.Serves;
+    public bool KeepsWaiters => replica.Raft.ExpectsChanges && replica.Condition.KeepsWatches;
 
     /// <summary>Opens the scope of one read.</summary>
     public ReadScope Open(IClientFlow? client) => new(this, machine, memory, refusals, client);

@@ -132,6 +132,17 @@ internal sealed class WaitingWatches
             Wake(waiting, _seen + 1);
     }
 
+    /// <summary>
+    /// Answers all requests in this turn, because the node is about to close its connections. Without that answer, a
+    /// quiet watch would resume at a revision that may be compacted.
+    /// </summary>
+    public void AnswerRequestsNow()
+    {
+        WakeRequests();
+        while (_woken.TryDequeue(out var waiting))
+            waiting.Complete();
+    }
+
     /// <inheritdoc cref="KvStateMachine.ShowChanges"/>
     private long OnChanged(long first)
     {

@@ -40,6 +40,7 @@ public sealed partial class Replica<TResult>
     void IReplica.LinkBusy(NodeId peer, Term term)
     {
         _stall.LinkBusy(peer);
+        Condition.NoteArrival(term);
         _inbox.Add(Input.LinkBusy(peer, term));
     }
 

@@ -32,6 +32,8 @@ internal static class GuaranteeChecks
         ("Clients/Clerk/", [Clerks, Permissions]),
         ("Clients/Etcd/EtcdFinalChecks.cs", [EtcdStreams]),
         ("Clients/Etcd/", [EtcdOracle]),
+        ("Clients/Hiccups/", [SeedChecks.Hiccups]),
+        ("Clients/SickMinority/MemberClaims.cs", [SickMinority, SeedChecks.Hiccups, RareBranches]),
         ("Clients/SickMinority/", [SickMinority]),
         ("Cluster/ExitCheck.cs", [Recovery]),
         ("Cluster/Internals/CrashPoints.cs", [SeedChecks.Beliefs]),
@@ -42,7 +44,9 @@ internal static class GuaranteeChecks
         ("Faults/RecoveryUnderLoad.cs", [UnderLoad]),
         ("Faults/RollingRestartCheck.cs", [RollingRestart]),
         ("Seeds/FixedDiskSimulation.cs", [Disks]),
+        ("Seeds/HiccupPhase.cs", [SeedChecks.Hiccups]),
         ("Seeds/PassingShortage.cs", [Disks]),
+        ("Seeds/RareBranchPhase.cs", [RareBranches]),
         ("Seeds/SickMinorityPhase.cs", [SickMinority]),
         ("Seeds/Simulation.cs", [Recovery]),
 

@@ -22,7 +22,7 @@ public sealed class MovedClientTests
     private static RangeRequest Get => new() { Key = Bytes("k") };
 
     [Fact]
-    public void A_watch_ends_within_five_timeouts_and_a_quiet_one_learns_its_revision() => SickLab.Run(async lab =>
+    public void A_watch_ends_within_six_timeouts_and_a_quiet_one_learns_its_revision() => SickLab.Run(async lab =>
     {
         var quiet = await lab.OpenAsync(lab.Sick, Watch("quiet"));
         var busy = await lab.OpenAsync(lab.Sick, Watch("k"));
@@ -31,7 +31,7 @@ public sealed class MovedClientTests
 
         lab.Hold(lab.Sick);
         await lab.PutAsync("k");
-        await lab.UntilAsync(() => quiet.End.IsCompleted && busy.End.IsCompleted, 5);
+        await lab.UntilAsync(() => quiet.End.IsCompleted && busy.End.IsCompleted, 6);
 
         var failure = (await quiet.End)!;
         Assert.Equal((GrpcStatus.Unavailable, Elsewhere), (failure.Status, failure.Message));
@@ -75,7 +75,7 @@ public sealed class MovedClientTests
         await lab.PutAsync("k");
 
         var read = await lab.OpenAsync(lab.Sick, Get);
-        await lab.UntilAsync(() => read.End.IsCompleted, 4);
+        await lab.UntilAsync(() => read.End.IsCompleted, 4.5);
 
         Assert.Equal(Elsewhere, (await read.End)?.Message);
     });
@@ -118,10 +118,10 @@ public sealed class MovedClientTests
     });
 
     [Fact]
-    public void A_member_that_replays_takes_no_client_from_its_start_on() => SickLab.Run(async lab =>
+    public void A_member_whose_replay_lasts_sends_its_clients_away_quickly() => SickLab.Run(async lab =>
     {
         await lab.RestartSlowlyAsync();
-        await lab.SleepAsync(0.5);
+        await lab.SleepAsync(4.5);
         var began = lab.World.Now;
 
         Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v")));
@@ -165,7 +165,7 @@ public sealed class MovedClientTests
 
         lab.Hold(lab.Sick);
         var revision = await lab.PutAsync("k");
-        await lab.UntilAsync(() => watch!.IsCompleted, 5);
+        await lab.UntilAsync(() => watch!.IsCompleted, 6);
 
         Assert.Equal(revision, Assert.Single((await watch!).Changes).Item.ModRevision);
 
@@ -239,16 +239,16 @@ public sealed class MovedClientTests
         });
 
     [Fact]
-    public void A_member_whose_link_alone_is_full_sends_its_clients_away() => SickLab.Run(async lab =>
+    public void A_member_whose_link_alone_is_full_sends_its_reads_away_and_keeps_its_watches() => SickLab.Run(async lab =>
     {
         var watch = await lab.OpenAsync(lab.Sick, Watch("k"));
         lab.NarrowLinksOf(lab.Sick);
 
-        var errors = ReadBesideWritersAsync(lab, writers: 1, bytes: 100_000);
-        await lab.UntilAsync(() => watch.End.IsCompleted, 6);
+        var errors = await ReadBesideWritersAsync(lab, writers: 1, bytes: 100_000);
 
-        Assert.Equal(Elsewhere, (await watch.End)?.Message);
-        Assert.Equal(Elsewhere, (await errors)[^1]);
+        Assert.Equal(Elsewhere, errors[^1]);
+        Assert.False(watch.End.IsCompleted);
+        Assert.True(((WatchResponse)Assert.Single(watch.Responses)).Created);
     });
 
     [Theory]

@@ -8,19 +8,19 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Scenarios.Server.Condition;
 
-/// <summary>Three members on hosts of their own, with an election timeout of one second, and faults for them.</summary>
+/// <summary>Three members on hosts of their own, and faults for them. The usual election timeout is a second.</summary>
 internal sealed class SickLab
 {
     private readonly Rig _rig;
 
-    private SickLab(Rig rig)
+    private SickLab(Rig rig, int timeoutMs)
     {
         _rig = rig;
         Cluster = new LabCluster(rig, 3)
         {
             HasOwnHosts = true,
             Etcd = new EtcdLimits(),
-            Configure = options => LabCluster.WithTimeout(options, TimeSpan.FromSeconds(1)),
+            Configure = options => LabCluster.WithTimeout(options, Rig.Ms(timeoutMs)),
         };
     }
 
@@ -36,9 +36,11 @@ internal sealed class SickLab
 
     public SimWorld World => _rig.World;
 
-    public static void Run(Func<SickLab, Task> test) => Rig.Run(async rig =>
+    public static void Run(Func<SickLab, Task> test) => Run(timeoutMs: 1000, test);
+
+    public static void Run(int timeoutMs, Func<SickLab, Task> test) => Rig.Run(async rig =>
     {
-        var lab = new SickLab(rig);
+        var lab = new SickLab(rig, timeoutMs);
         await lab.Cluster.StartAsync();
         var followers = lab.Cluster.Servers.FindAll(server => server != lab.Leader);
         lab.Sick = followers[0];
@@ -57,8 +59,9 @@ internal sealed class SickLab
     public Task<long> PutAsync(string key) => LabCluster.OnAsync(Leader, () => Cluster.EtcdOf(Leader).PutAsync(key));
 
     /// <summary>Begins a call of the etcd API.</summary>
-    public Task<LabCall> OpenAsync(KvServer member, Google.Protobuf.IMessage request) =>
-        LabCluster.OnAsync(member, () => Task.FromResult(new LabCall(Cluster.EtcdOf(member), request, login: null)));
+    public Task<LabCall> OpenAsync(KvServer member, Google.Protobuf.IMessage request, bool requiresLeader = false) =>
+        LabCluster.OnAsync(
+            member, () => Task.FromResult(new LabCall(Cluster.EtcdOf(member), request, login: null, requiresLeader)));
 
     /// <summary>Makes a call of the etcd API, and returns the text of its failure.</summary>
     public async Task<string?> ErrorOfAsync(KvServer member, Google.Protobuf.IMessage request) =>
@@ -111,20 +114,31 @@ internal sealed class SickLab
             link.Wire = new SharedWire(World.Scheduler) { BytesPerSecond = 100_000 };
     }
 
+    /// <summary>Holds back all messages between the members for some time.</summary>
+    public async Task SilenceAsync(double seconds)
+    {
+        var links = Cluster.Servers.Select(Cluster.HostOf).SelectMany(
+            from => Cluster.Servers.Select(Cluster.HostOf).Where(to => to != from),
+            (from, to) => World.Network.Link(from.Index, to.Index)).ToList();
+        links.ForEach(link => link.Hold());
+        await SleepAsync(seconds);
+        links.ForEach(link => link.Release());
+    }
+
     /// <summary>Drops all that a member sends to the others.</summary>
     public void Mute(KvServer member) => World.Partition(
         [Cluster.HostOf(member)], Cluster.Servers.Where(each => each != member).Select(Cluster.HostOf), isOneWay: true);
 
-    /// <summary>Lets <see cref="Sick"/> apply nothing, and waits until it knows that it is behind.</summary>
+    /// <summary>Lets <see cref="Sick"/> apply nothing, and waits until it sends all clients away.</summary>
     public async Task FallBehindAsync(double seconds = 1000)
     {
         Hold(Sick, seconds);
         await PutAsync("missed");
-        await UntilAsync(() => !Sick.Replica.Condition.Serves, 5);
+        await UntilAsync(() => Sick.Replica.Condition.Level == ServiceLevel.None, 7);
     }
 
-    /// <summary>Starts <see cref="Sick"/> again, with a replay that does not end.</summary>
-    public async Task RestartSlowlyAsync()
+    /// <summary>Starts <see cref="Sick"/> again, with a replay that takes some time.</summary>
+    public async Task RestartSlowlyAsync(double seconds = 1000)
     {
         var id = IdOf(Sick);
         var host = Cluster.HostOf(Sick);
@@ -132,7 +146,7 @@ internal sealed class SickLab
         host.Start();
         await Cluster.StartAsync(id.Value);
         Sick = Cluster.Servers.Single(server => IdOf(server) == id);
-        Hold(Sick);
+        Hold(Sick, seconds);
     }
 
     /// <summary>Keeps one command open at the leader, for as long as the test runs.</summary>

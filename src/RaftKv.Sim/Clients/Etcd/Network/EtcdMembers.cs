@@ -23,8 +23,8 @@ namespace RaftKv.Sim.Clients.Etcd;
 /// </summary>
 internal sealed class EtcdMembers : IEtcdPorts
 {
-    /// <summary>A member waits 3 to 4 election time-outs for a leader, by a clock that may run at half speed.</summary>
-    private const int TimeoutsWithoutLeader = 9;
+    /// <summary>A member waits 4 to 5 election time-outs for a leader, by a clock that may run at half speed.</summary>
+    private const int TimeoutsWithoutLeader = 11;
     private const int LooksPerTimeout = 4;
 
     private readonly ScenarioRun _run;
@@ -84,7 +84,6 @@ internal sealed class EtcdMembers : IEtcdPorts
         exchange.Process = port.Services;
         exchange.Shortages = _cluster.Machines[exchange.Member].Shortages;
         var before = port.Snapshots;
-        var falls = port.Falls;
         var wasUpgraded = port.Server.Versions.AreRecorded;
         var revision = _cluster.Current.Groups[0].Revision;
         if (!port.Connections.TryGetValue(client.Host, out var connection))
@@ -96,7 +95,6 @@ internal sealed class EtcdMembers : IEtcdPorts
             Sending = () =>
             {
                 exchange.Snapshots = (before, port.Snapshots);
-                exchange.HasMemberFallenBehind = port.Falls > falls;
                 exchange.WasUpgraded = port.Server.Versions.AreRecorded == wasUpgraded ? wasUpgraded : null;
             },
             Writing = response =>
@@ -241,7 +239,6 @@ internal sealed class EtcdMembers : IEtcdPorts
         _cluster.Machines[host].IsHashing = () => hasher.IsBusy;
         var port = _ports[host] = new Port(server, services, (SimLoop)platform.Loop, monitor);
         server.StateMachine.Restored += () => port.Snapshots++;
-        server.Replica.Condition.ServingChanged += () => port.Falls += server.Replica.Condition.Serves ? 0 : 1;
         if (_settings.TurnTime > TimeSpan.Zero)
             server.Turns.LongReads.PostTurn = turn =>
                 _run.World.After(NextTurnTime(port), () => port.Loop.Post(_ => turn(), null));
@@ -295,9 +292,6 @@ internal sealed class EtcdMembers : IEtcdPorts
     private sealed record Port(KvServer Server, EtcdServices Services, SimLoop Loop, MemberMonitor Monitor)
     {
         public int Snapshots { get; set; }
-
-        /// <summary>How often the member has fallen behind.</summary>
-        public int Falls { get; set; }
 
         public bool IsStopping { get; set; }
 

@@ -7,34 +7,28 @@ namespace RaftKv.Server;
 /// linearizable read has failed to pass for three election timeouts, or since the start. That judges an effect, so a
 /// new kind of fault needs no new rule. All times are in ticks.
 /// </summary>
-/// <remarks>
-/// A test costs a round of heartbeats. So there is one per election timeout at most, and only while the replica has
-/// clients, lags, or has lost its leader. A client's own read serves as the test, if there is one.
-/// </remarks>
 internal sealed class ReplicaCondition
 {
+    /// <summary>The election timeouts that a group needs to recover when its links work again.</summary>
+    private const int TimeoutsOfElection = 2;
+
     private readonly IReplica _replica;
     private readonly Raft _raft;
+    private readonly ReadTest _test;
     private readonly LeaderComparison _leader;
     private readonly LeaderlessVoters _leaderless;
     private readonly Func<long> _now;
     private readonly long _startedAt;
 
-    private Task<ReadOutcome>? _test;
-    private Task<ReadOutcome>? _offeredRead;
-    private long _testedAt;
-    private bool _wantsRead;
-    private bool _hasClient;
-
     /// <summary>Since when the replica has to show that it keeps up; <see langword="null"/>: it need not.</summary>
     private long? _doubtSince;
-    private bool _isBehind = true;
-    private bool _isOutage;
-    private bool _hasAnnouncedServing;
-    private LogIndex _leadersCommit;
 
-    /// <summary>An entry that was known to be committed at a time, until the replica has applied it.</summary>
-    private (LogIndex Index, long At) _awaited;
+    /// <summary>Until when calls wait after an outage or a start, however long the doubt has lasted.</summary>
+    private long _waitsUntil;
+
+    /// <summary>The applied index, and when the replica last applied an entry or received a part of one.</summary>
+    private (LogIndex Applied, long At) _advance;
+    private LogIndex _leadersCommit;
 
     public ReplicaCondition(
         IReplica replica, Raft raft, LeaderComparison leader, LeaderlessVoters leaderless, Func<long> now)
@@ -43,15 +37,17 @@ internal sealed class ReplicaCondition
         _raft = raft;
         _leader = leader;
         _leaderless = leaderless;
-        _isOutage = raft.IsOnlyVoter;
         _now = now;
         _startedAt = now();
-        _testedAt = _startedAt - Timeout;
+        _waitsUntil = _startedAt;
+        _advance = (raft.Snapshot.Index, _startedAt);
+        _test = new ReadTest(replica, raft, _startedAt);
         Doubt(_startedAt);
         Report = new(MemberCondition.Behind, raft.IsBlank ? ConditionCause.NoMember : ConditionCause.NoLeader);
+        Level = raft.IsOnlyVoter ? ServiceLevel.Full : ServiceLevel.Waiting;
     }
 
-    /// <summary>Raised at the end of a turn in which <see cref="Serves"/> has changed.</summary>
+    /// <summary>Raised at the end of a turn in which <see cref="Level"/> has changed.</summary>
     public event Action? ServingChanged;
 
     /// <summary>Raised once, when <see cref="HasServed"/> becomes true.</summary>
@@ -60,20 +56,22 @@ internal sealed class ReplicaCondition
     /// <summary>The condition after the last turn. A leader is current by definition. Any thread may read it.</summary>
     public ConditionReport Report { get; private set; }
 
+    /// <summary>What clients get. Moving can cost them something, so this follows the report with a delay.</summary>
+    public ServiceLevel Level { get; private set; }
+
     public bool IsCurrent => Report.Condition == MemberCondition.Current;
 
-    /// <summary>Whether clients should stay. While no member can have a leader, none does better.</summary>
-    public bool Serves => IsCurrent || _isOutage;
+    /// <summary>Whether the replica takes every call. While no member can have a leader, none does better.</summary>
+    public bool Serves => Level == ServiceLevel.Full;
+
+    /// <summary>Whether the replica keeps its watches, and takes new ones.</summary>
+    public bool KeepsWatches => Serves || (HasServed && Level != ServiceLevel.None);
 
     /// <summary>Whether the replica has passed a test since its start. Until then, its state has any age.</summary>
     public bool HasServed { get; private set; }
 
     /// <summary>Whether a write that a replica which is behind forwards can be expected to reach a leader.</summary>
     public bool ReachesLeader => _raft.ExpectsLeader && !IsCutOff(_raft.Now);
-
-    /// <summary>Whether the replica has only just started, and the first election may still be running.</summary>
-    public bool AwaitsFirstElection =>
-        !Serves && !HasServed && Report.Cause == ConditionCause.NoLeader && _now() - _startedAt < 2 * Timeout;
 
     /// <summary>When the condition needs a turn, even if nothing else happens.</summary>
     public long Deadline { get; private set; } = long.MaxValue;
@@ -82,22 +80,14 @@ internal sealed class ReplicaCondition
 
     private long Patience => Raft.TimeoutsOfCondition * Timeout;
 
-    private long NextTestAt => _test is not null
-        ? long.MaxValue
-        : _testedAt + (_doubtSince is null ? Timeout : _raft.Options.HeartbeatInterval.Ticks);
+    /// <summary>For how long clients stay with a replica that fails: a hiccup, and the election after it.</summary>
+    private long Grace => Math.Max(Patience, _raft.Options.Hiccup.Ticks + (TimeoutsOfElection * Timeout));
 
-    /// <summary>A leader's clients stay whatever a test shows.</summary>
-    private bool HasClients => _raft.Role != Role.Leader && (_hasClient || _replica.Owner.HasWaitingClients);
+    /// <inheritdoc cref="ReadTest.NoteClient"/>
+    public void NoteClient() => _test.NoteClient();
 
-    /// <summary>Notes a client whose call makes no read, so that the replica tests itself soon.</summary>
-    public void NoteClient() => _hasClient = true;
-
-    /// <summary>Offers a read that has just begun as the next test.</summary>
-    public void NoteRead(Task<ReadOutcome> read)
-    {
-        if (_wantsRead)
-            _offeredRead ??= read;
-    }
+    /// <inheritdoc cref="ReadTest.Offer"/>
+    public void NoteRead(Task<ReadOutcome> read) => _test.Offer(read);
 
     /// <summary>Notes a message from a peer, even one that the replica has to drop.</summary>
     public void Note(in Message message)
@@ -108,19 +98,38 @@ internal sealed class ReplicaCondition
             _leaderless.Note(message, _now());
     }
 
+    /// <summary>
+    /// Notes that more of a long message has arrived from the leader of a term. On a narrow link, the next entries may
+    /// take longer than any timeout. A snapshot is no advance, because it skips the changes that watches wait for.
+    /// </summary>
+    public void NoteArrival(Term term)
+    {
+        var takesEntries = !_raft.AwaitsSnapshot && !_replica.Disk.IsLogFull && _replica.CommandFault is null;
+        if (term == _raft.Term && takesEntries && _replica.Applied >= _raft.CommitIndex)
+            Advance(_now());
+    }
+
     public void TurnEnded(long now)
     {
-        if (_offeredRead is { } read)
-            BeginTest(read, now);
-        JudgeTest(now);
-        _isOutage = _leaderless.RuleOutLeader(now);
-        if (!_raft.ExpectsChanges)
-            Doubt(now);
+        if (_replica.Applied != _advance.Applied)
+            Advance(now);
+        var hasPassed = Judge(now);
+        var isOutage = _leaderless.RuleOutLeader(now);
+        if (isOutage)
+            ExcuseOutage(now);
         if (_doubtSince is not null)
-            JudgeDoubt(now);
-        TestIfWanted(now);
+            _leader.AskIfDue(now);
+        if (_test.TryBegin(now, _doubtSince is not null, LogIndex.Max(_leadersCommit, _raft.CommitIndex)))
+            Doubt(now);
+        Publish(now, hasPassed, isOutage);
         Deadline = NextDeadline(now);
-        Publish(now);
+    }
+
+    private void Advance(long now)
+    {
+        _advance = (_replica.Applied, now);
+        if (!HasServed)
+            _waitsUntil = Math.Max(_waitsUntil, Math.Min(now + Grace, _startedAt + _raft.Options.LongestHold.Ticks));
     }
 
     private void Doubt(long now)
@@ -131,82 +140,74 @@ internal sealed class ReplicaCondition
         _leader.Restart(now);
     }
 
-    private void BeginTest(Task<ReadOutcome> read, long now)
+    /// <returns>Whether the replica has just shown that it keeps up.</returns>
+    private bool Judge(long now)
     {
-        _test = read;
-        _testedAt = now;
-        _offeredRead = null;
-        _hasClient = false;
-        Doubt(now);
+        if (_test.TryBeginOffered(now))
+            Doubt(now);
+        var hasPassed = _test.TakeSuccess(now);
+        if (hasPassed)
+            _doubtSince = null;
+        if (!_raft.ExpectsChanges)
+            Doubt(now);
+        if (_doubtSince is null || !_leader.TakeSuccess(now))
+            return hasPassed;
+        _doubtSince = now;
+        return true;
     }
 
-    private void JudgeTest(long now)
+    /// <summary>Neither an outage of all members nor the election after it counts against this one.</summary>
+    private void ExcuseOutage(long now)
     {
-        if (_test is not { IsCompleted: true } ended)
-            return;
-        _test = null;
-        // A read that passes late says nothing about the present.
-        if (ended.Result.Status != ReadStatus.Ready || now - _testedAt >= Patience)
-            return;
-        _doubtSince = null;
-        _isBehind = false;
-    }
-
-    private void JudgeDoubt(long now)
-    {
-        if (_leader.TakeSuccess(now))
-        {
+        _waitsUntil = Math.Max(_waitsUntil, now + (TimeoutsOfElection * Timeout));
+        if (HasServed && IsCurrent)
             _doubtSince = now;
-            _isBehind = false;
-        }
-
-        // An outage of all members does not count against this one.
-        if (_isOutage && !_isBehind)
-            _doubtSince = now;
-        // A withdrawn replica gets no further turns by a timer.
-        _isBehind |= now - _doubtSince >= Patience || _raft.IsWithdrawn;
-        _leader.AskIfDue(now);
-    }
-
-    private void TestIfWanted(long now)
-    {
-        if (_replica.Applied >= _awaited.Index)
-            _awaited = (LogIndex.Max(_leadersCommit, _raft.CommitIndex), now);
-        var isDue = now >= NextTestAt && _raft.ExpectsChanges;
-        if (isDue && (_doubtSince is not null || HasClients || now - _awaited.At >= Timeout))
-            BeginTest(_replica.ReadAsync(), now);
-        _wantsRead = isDue && _test is null && _raft.Role != Role.Leader;
     }
 
     private long NextDeadline(long now)
     {
         if (_doubtSince is not { } since)
-            return HasClients ? NextTestAt : long.MaxValue;
+            return _test.HasClients ? _test.NextAt(isInDoubt: false) : long.MaxValue;
         var verdict = Math.Min(IfAhead(since + Patience), IfAhead(_leader.ContactAt + Patience));
-        return Math.Min(verdict, Math.Min(IfAhead(NextTestAt), _leader.NextQuestionAt));
+        var nextLevel = Level switch
+        {
+            ServiceLevel.Waiting => Math.Max(since + Grace, _waitsUntil),
+            ServiceLevel.WatchesOnly => _advance.At + Grace,
+            _ => long.MaxValue,
+        };
+        var question = Math.Min(IfAhead(_test.NextAt(isInDoubt: true)), _leader.NextQuestionAt);
+        return Math.Min(Math.Min(verdict, nextLevel), question);
 
         long IfAhead(long time) => time > now ? time : long.MaxValue;
     }
 
     private bool IsCutOff(long now) => now - _leader.ContactAt >= Patience || _raft.IsWithdrawn;
 
-    private void Publish(long now)
+    private void Publish(long now, bool hasPassed, bool isOutage)
     {
-        var report = _isBehind && _raft.Role != Role.Leader ? Diagnose(now) : ConditionReport.Current;
+        // A withdrawn replica gets no further turns by a timer.
+        var isBehind = !(HasServed || hasPassed) || now - _doubtSince >= Patience || _raft.IsWithdrawn;
+        var report = isBehind && _raft.Role != Role.Leader ? Diagnose(now) : ConditionReport.Current;
         if (report != Report)
             _replica.Notices.ConditionChanged(Report, report);
         Report = report;
-        if (!HasServed && !_isBehind)
+        if (!HasServed && !isBehind)
         {
             HasServed = true;
             CaughtUp?.Invoke();
         }
 
-        if (Serves == _hasAnnouncedServing)
+        var level = IsCurrent || isOutage ? ServiceLevel.Full : LevelWhileBehind(now);
+        if (level == Level)
             return;
-        _hasAnnouncedServing = Serves;
+        Level = level;
         ServingChanged?.Invoke();
     }
+
+    private ServiceLevel LevelWhileBehind(long now) => _raft.IsWithdrawn ? ServiceLevel.None
+        : now - _doubtSince < Grace || now < _waitsUntil ? ServiceLevel.Waiting
+        : HasServed && now - _advance.At < Grace ? ServiceLevel.WatchesOnly
+        : ServiceLevel.None;
 
     private ConditionReport Diagnose(long now)
     {

@@ -110,7 +110,7 @@ internal sealed class ReplicaNotices(
         else if (before == ConditionReport.Current && after.IsNotable && after.Cause != ConditionCause.NoLeader)
         {
             _isLoggedAsBehind = true;
-            ReplicaLog.Noticed(logger, LogLevel.Warning, name, $"{after}. It sends its clients to other members");
+            ReplicaLog.Noticed(logger, LogLevel.Warning, name, $"{after}. If that lasts, it sends clients away");
         }
     }
 
