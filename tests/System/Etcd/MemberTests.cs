@@ -69,6 +69,8 @@ public sealed class MemberTests
         await LockAsync(cluster[1]);
         var waiting = LockAsync(cluster[4]);
         await ChangeAsync("Remove", new MemberRemoveRequest { ID = added.ID }, MemberRemoveResponse.Parser);
+        // The locks have raised the revision, so the watch gets a last progress report.
+        Assert.Empty((await watch.ReadAsync().WaitAsync(TimeSpan.FromSeconds(20)))!.Events);
         Assert.Equal(
             "14 etcdserver: server stopped", await FailureAsync(watch.ReadAsync().WaitAsync(TimeSpan.FromSeconds(20))));
         Assert.StartsWith("14 ", await FailureAsync(waiting), StringComparison.Ordinal);

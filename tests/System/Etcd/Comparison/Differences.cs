@@ -79,8 +79,13 @@ internal static class Differences
         new("a watch whose permission ends", "goes on",
             "[is cancelled](access.md#when-a-permission-ends)"),
         new("a member that runs, but has fallen behind", "keeps its watches and reads waiting",
-            "ends them with `Unavailable`, so that their clients [move to another "
-            + "member](health.md#a-members-condition)"),
+            "ends its reads with `Unavailable`, and its watches if it does not advance, so that their clients [move to "
+            + "another member](health.md#a-members-condition)"),
+        new("progress that a watch has not asked for", "never comes",
+            "comes once, just before a member that stops or does not advance ends the stream. Without it, a quiet "
+            + "watch could not resume after a compaction. `etcdctl watch` prints it as `progress notify`"),
+        new("a waiting `Lock` or `Campaign` whose member stops", "may lose its key",
+            "keeps the key of the lease that it names, so the same call has the same place again"),
         new("progress of idle watches", "every 10 minutes",
             "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
         new("renewing a lease", "in the leader's memory",
