@@ -15,6 +15,7 @@ internal sealed class ClientMover : IDisposable
     private readonly ITimer _timer;
     private CancellationTokenSource _fellBehind = new();
     private CancellationTokenSource _stalled = new();
+    private long? _firstHeldAt;
     private bool _isDisposed;
 
     public ClientMover(Replica<KvResult> replica, TimeProvider time)
@@ -35,6 +36,13 @@ internal sealed class ClientMover : IDisposable
 
     /// <summary>Ends when the streams of changes must go elsewhere, too.</summary>
     public CancellationToken Stalled => _condition.Level == ServiceLevel.None ? new(canceled: true) : _stalled.Token;
+
+    /// <summary>How long a call waits for its member to catch up. etcdctl then has a second for the next one.</summary>
+    private TimeSpan LongestHold => 2 * _options.Hiccup;
+
+    /// <summary>The port may open long after the replica, so a start counts from its first client.</summary>
+    private bool MayRecoverSoon => _condition.Level == ServiceLevel.Waiting
+        || (!_condition.HasServed && _time.GetElapsedTime(_firstHeldAt!.Value) < LongestHold);
 
     /// <summary>Whether this member has what a call needs.</summary>
     public bool Admits(MemberNeed need)
@@ -72,6 +80,7 @@ internal sealed class ClientMover : IDisposable
     private async ValueTask HoldAsync(MemberNeed need, Call call)
     {
         var began = _time.GetTimestamp();
+        _firstHeldAt ??= began;
         do
         {
             await Task.Delay(_options.HeartbeatInterval, _time, call.Cancellation);
@@ -91,12 +100,12 @@ internal sealed class ClientMover : IDisposable
     {
         // etcd's Go client opens a watch again without a pause, and gives a call a hundred attempts. A member that
         // reaches no leader cannot tell whether any other one does.
-        if (_condition.Level != ServiceLevel.Waiting)
+        if (!MayRecoverSoon)
             return need == MemberNeed.Progress || !_condition.ReachesLeader ? _options.Hiccup / 2 : TimeSpan.Zero;
         // etcdctl gives its first renewal three seconds.
         if (need == MemberNeed.Leader && call.IsStream)
             return _options.Hiccup;
-        return _condition.ReachesLeader ? _options.LongestHold : TimeSpan.MaxValue;
+        return _condition.ReachesLeader ? LongestHold : TimeSpan.MaxValue;
     }
 
     /// <summary>Calls must not end in the middle of the replica's turn.</summary>

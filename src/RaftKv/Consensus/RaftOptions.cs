@@ -103,9 +103,6 @@ public sealed record RaftOptions
     /// <summary>The longest fault that clients must not notice, however short the election timeout is.</summary>
     internal TimeSpan Hiccup { get; init; } = TimeSpan.FromSeconds(2);
 
-    /// <summary>How long a call waits for its member to catch up. etcdctl then has a second for the next one.</summary>
-    internal TimeSpan LongestHold => 2 * Hiccup;
-
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>Checks the settings.</summary>

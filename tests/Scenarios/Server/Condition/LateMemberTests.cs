@@ -95,10 +95,13 @@ public sealed class LateMemberTests
         Assert.Single(((WatchResponse)watch.Responses[1]).Events);
     });
 
-    [Fact]
-    public void A_restarted_member_holds_calls_while_it_catches_up() => SickLab.Run(async lab =>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(10)]
+    public void A_restarted_member_holds_its_first_calls_while_it_catches_up(int after) => SickLab.Run(async lab =>
     {
-        await lab.RestartSlowlyAsync(seconds: 3);
+        await lab.RestartSlowlyAsync(seconds: after + 3);
+        await lab.SleepAsync(after);
 
         var errors = await Task.WhenAll(
             lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v")), lab.ErrorOfAsync(lab.Sick, Get));

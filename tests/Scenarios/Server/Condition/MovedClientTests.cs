@@ -121,7 +121,8 @@ public sealed class MovedClientTests
     public void A_member_whose_replay_lasts_sends_its_clients_away_quickly() => SickLab.Run(async lab =>
     {
         await lab.RestartSlowlyAsync();
-        await lab.SleepAsync(4.5);
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, Get));
+        await lab.SleepAsync(0.5);
         var began = lab.World.Now;
 
         Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v")));

@@ -18,12 +18,11 @@ internal sealed class ReplicaCondition
     private readonly LeaderComparison _leader;
     private readonly LeaderlessVoters _leaderless;
     private readonly Func<long> _now;
-    private readonly long _startedAt;
 
     /// <summary>Since when the replica has to show that it keeps up; <see langword="null"/>: it need not.</summary>
     private long? _doubtSince;
 
-    /// <summary>Until when calls wait after an outage or a start, however long the doubt has lasted.</summary>
+    /// <summary>Until when calls wait after an outage, however long the doubt has lasted.</summary>
     private long _waitsUntil;
 
     /// <summary>The applied index, and when the replica last applied an entry or received a part of one.</summary>
@@ -38,11 +37,11 @@ internal sealed class ReplicaCondition
         _leader = leader;
         _leaderless = leaderless;
         _now = now;
-        _startedAt = now();
-        _waitsUntil = _startedAt;
-        _advance = (raft.Snapshot.Index, _startedAt);
-        _test = new ReadTest(replica, raft, _startedAt);
-        Doubt(_startedAt);
+        var startedAt = now();
+        _waitsUntil = startedAt;
+        _advance = (raft.Snapshot.Index, startedAt);
+        _test = new ReadTest(replica, raft, startedAt);
+        Doubt(startedAt);
         Report = new(MemberCondition.Behind, raft.IsBlank ? ConditionCause.NoMember : ConditionCause.NoLeader);
         Level = raft.IsOnlyVoter ? ServiceLevel.Full : ServiceLevel.Waiting;
     }
@@ -106,13 +105,13 @@ internal sealed class ReplicaCondition
     {
         var takesEntries = !_raft.AwaitsSnapshot && !_replica.Disk.IsLogFull && _replica.CommandFault is null;
         if (term == _raft.Term && takesEntries && _replica.Applied >= _raft.CommitIndex)
-            Advance(_now());
+            _advance.At = _now();
     }
 
     public void TurnEnded(long now)
     {
         if (_replica.Applied != _advance.Applied)
-            Advance(now);
+            _advance = (_replica.Applied, now);
         var hasPassed = Judge(now);
         var isOutage = _leaderless.RuleOutLeader(now);
         if (isOutage)
@@ -123,13 +122,6 @@ internal sealed class ReplicaCondition
             Doubt(now);
         Publish(now, hasPassed, isOutage);
         Deadline = NextDeadline(now);
-    }
-
-    private void Advance(long now)
-    {
-        _advance = (_replica.Applied, now);
-        if (!HasServed)
-            _waitsUntil = Math.Max(_waitsUntil, Math.Min(now + Grace, _startedAt + _raft.Options.LongestHold.Ticks));
     }
 
     private void Doubt(long now)
@@ -159,7 +151,7 @@ internal sealed class ReplicaCondition
     /// <summary>Neither an outage of all members nor the election after it counts against this one.</summary>
     private void ExcuseOutage(long now)
     {
-        _waitsUntil = Math.Max(_waitsUntil, now + (TimeoutsOfElection * Timeout));
+        _waitsUntil = now + (TimeoutsOfElection * Timeout);
         if (HasServed && IsCurrent)
             _doubtSince = now;
     }
