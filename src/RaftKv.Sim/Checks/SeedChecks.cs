@@ -195,10 +195,10 @@ internal static class SeedChecks
 
     public static SeedCheck RareBranches { get; } = new(
         "a rare branch", "RareBranchPhase.cs",
-        "In a new cluster, a forwarded command runs once, a wiped learner gets its data, a removed member learns of "
-        + "that, and a failed transfer is reported")
+        "In a new cluster, a submitted command has a true outcome, a wiped learner gets its data, a removed member "
+        + "learns of that, and a failed transfer is reported")
     {
-        DrawnBy = new("a tenth: the focus `aimed`", seed => seed.RareBranch is not null),
+        DrawnBy = new("a fifth: the focus `aimed`", seed => seed.RareBranch is not null),
     };
 
     public static SeedCheck Protocol { get; } = new(

@@ -1,14 +1,11 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
-using RaftKv.Server;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
-using RaftKv.Storage;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Seeds;
 
@@ -29,50 +26,24 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
         _cluster.ChooseLeader(leader);
         new MemberClaims(world, _cluster).Watch();
         world.Sleep(world.Choose.Between("the aimed fault begins", Timeout / 10, Timeout));
-        situations.Reach(branch switch
+        var counters = new CounterScripts(world, _cluster, situations);
+        Action script = branch switch
         {
-            RareBranch.LostPlacement => LosePlacement(),
-            RareBranch.WipedDemotedVoter => WipeDemotedVoter(leader, follower),
-            RareBranch.Removal => Remove(follower),
-            RareBranch.MissedRemoval => RemoveUnheard(follower),
-            RareBranch.LostTransfer => LoseTransfer(leader, follower),
+            RareBranch.LostPlacement => counters.LosePlacement,
+            RareBranch.OutvotedBuild => counters.OutvoteNewBuild,
+            RareBranch.MixedBuilds => counters.MixBuilds,
+            RareBranch.Batch => counters.FillBatch,
+            RareBranch.WipedDemotedVoter => () => WipeDemotedVoter(leader, follower),
+            RareBranch.Removal => () => Remove(follower),
+            RareBranch.MissedRemoval => () => RemoveUnheard(follower),
+            RareBranch.LostTransfer => () => LoseTransfer(leader, follower),
             _ => throw new InvalidOperationException($"{branch} has no script."),
-        });
-    }
-
-    /// <summary>The follower cannot know that its command is committed, so it must not offer it again.</summary>
-    private Situation LosePlacement()
-    {
-        var group = _cluster.Machines.Select(StartCounter).ToList();
-        world.Await("an election", () => group.TrueForAll(each => each.Replica.Raft.HasLeaderAndData));
-        var leader = group.Single(each => each.Replica.Raft.Id == group[0].Replica.Raft.Leader).Host;
-        var (host, replica, counter) = group.Find(each => each.Host != leader);
-        world.Sleep(Timeout / 10);
-        world.Network.Link(leader.Index, host.Index).IsUp = false;
-        Task<ProposalOutcome<int>>? submitted = null;
-        host.Post(() => submitted = replica.SubmitAsync(new byte[1]));
-        world.Sleep(Timeout / 10);
-        leader.Crash(isPowerLoss: false);
-        world.Await("a forwarded command", () => submitted!.IsCompleted);
-        world.Sleep(Timeout);
-        var status = submitted!.Result.Status;
-        if (counter.Count != 1 || status is not (ProposalStatus.Applied or ProposalStatus.Unknown))
-            world.Fail(TallyService.Property, $"a command at {host} ends as {status}, and ran {counter.Count} times");
-        return Situation.PlacementLostWithLeader;
-    }
-
-    private (SimNode Host, Replica<int> Replica, CommandCounter Counter) StartCounter(Machine machine)
-    {
-        var counter = new CommandCounter();
-        var founders = new Configuration(_cluster.Machines.Select(each => each.Member));
-        var options = machine.Options.Replica with { FirstStart = FirstStart.Founds(founders) };
-        Replica<int>? replica = null;
-        machine.Post(async server => replica = await server.Node.StartGroupAsync(new GroupId(1), options, counter));
-        return (machine.Host, replica!, counter);
+        };
+        script();
     }
 
     /// <summary>Only a snapshot from after the demotion may fill it, and no write brings one about.</summary>
-    private Situation WipeDemotedVoter(Machine leader, Machine follower)
+    private void WipeDemotedVoter(Machine leader, Machine follower)
     {
         Change(MemberChangeKind.Demote, follower);
         world.Sleep(world.Choose.Between("the disk is lost", TimeSpan.Zero, Timeout));
@@ -82,17 +53,17 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
         var committed = leader.Server!.Replica.Applied;
         if (!world.RunUntil(() => follower.Server?.Replica.Applied >= committed, Timeout * TimeoutsToRecover))
             world.Fail("progress after the faults", $"{follower.Host} was demoted and wiped, and gets no data");
-        return Situation.DemotedVoterRefilled;
+        situations.Reach(Situation.DemotedVoterRefilled);
     }
 
-    private Situation Remove(Machine follower)
+    private void Remove(Machine follower)
     {
         Change(MemberChangeKind.Remove, follower);
         RequireKnowledgeOfRemoval(follower, Timeout);
-        return Situation.RemovedMemberTold;
+        situations.Reach(Situation.RemovedMemberTold);
     }
 
-    private Situation RemoveUnheard(Machine follower)
+    private void RemoveUnheard(Machine follower)
     {
         var faults = new SickMembers(world, _cluster.Hosts, Timeout);
         var reconnect = faults.Begin(follower, Sickness.CutOff, Timeout * 3, world.Choose);
@@ -100,7 +71,7 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
         world.Sleep(Timeout * 3);
         reconnect();
         RequireKnowledgeOfRemoval(follower, Timeout * TimeoutsToRecover);
-        return Situation.MissedRemovalNoticed;
+        situations.Reach(Situation.MissedRemovalNoticed);
     }
 
     private void RequireKnowledgeOfRemoval(Machine member, TimeSpan limit)
@@ -109,7 +80,7 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
             world.Fail(MemberClaims.Property, $"{member.Host} does not learn of its removal in time");
     }
 
-    private Situation LoseTransfer(Machine leader, Machine follower)
+    private void LoseTransfer(Machine leader, Machine follower)
     {
         int? named = Swarm.Often(world.Choose, "named successor") ? follower.Id : null;
         Task<bool>? transfer = null;
@@ -128,7 +99,7 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
         if (transfer!.Result && !hasMoved)
             world.Fail(MemberClaims.Property, $"{leader.Host} says that its transfer has succeeded, but "
                 + $"{successor.Host} has crashed as a candidate, and {_cluster.Leader?.Host} leads");
-        return Situation.SuccessorLosesElection;
+        situations.Reach(Situation.SuccessorLosesElection);
     }
 
     /// <returns>Whether the cluster has reported success.</returns>

@@ -6,6 +6,15 @@ internal enum RareBranch
     /// <summary>The answer to a forwarded command is lost, and then its leader is replaced.</summary>
     LostPlacement,
 
+    /// <summary>No follower can read a command of the leader.</summary>
+    OutvotedBuild,
+
+    /// <summary>One follower cannot read a committed command, and another one is rolled back to before it.</summary>
+    MixedBuilds,
+
+    /// <summary>A slow state machine gets several commands at once.</summary>
+    Batch,
+
     /// <summary>A demoted voter loses its disk in an idle cluster.</summary>
     WipedDemotedVoter,
 

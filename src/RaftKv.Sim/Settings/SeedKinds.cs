@@ -19,7 +19,7 @@ internal static class SeedKinds
     /// <summary>The kinds with a plan of their own have no last phase, so this leaves over a quarter of all.</summary>
     private const int TenthsWithSickMinority = 3;
 
-    /// <summary>One in this many of the other seeds ends with a hiccup, and one with a rare branch.</summary>
+    /// <summary>One in this many of the other seeds ends with a hiccup, and two with a rare branch.</summary>
     private const int SeedsPerOtherPhase = 6;
 
     /// <summary>The kinds that suit any state machine, each with its weight among a sweep's seeds.</summary>
@@ -71,7 +71,7 @@ internal static class SeedKinds
         return choose.Choose("other last phase", SeedsPerOtherPhase) switch
         {
             0 => seed with { Hiccup = HiccupSettings.Draw(choose) },
-            1 => seed with { RareBranch = Pick(choose, "rare branch", Enum.GetValues<RareBranch>()) },
+            1 or 2 => seed with { RareBranch = Pick(choose, "rare branch", Enum.GetValues<RareBranch>()) },
             _ => seed,
         };
     }

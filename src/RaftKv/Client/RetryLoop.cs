@@ -99,7 +99,9 @@ internal sealed class RetryLoop : IDisposable
             var leftIfAdvancing = _options.AdvancingTimeout - budget.Elapsed;
             var address = budget.Servers?.Current ?? _leader.Current;
             var channel = budget.Servers is null ? _channels.To(address) : _channels.ToChosen(address);
-            var patience = AttemptTimeoutAt(channel) + budget.WaitLeft;
+            // A server ends a long poll a little late. A watch that left before would lose that answer's revision.
+            var toAnswer = budget.WaitLeft > TimeSpan.Zero ? _options.AttemptTimeout : AttemptTimeoutAt(channel);
+            var patience = toAnswer + budget.WaitLeft;
             var timeout = left < patience ? left : patience;
             var call = attempt(channel, new CallTimeout(timeout)
             {

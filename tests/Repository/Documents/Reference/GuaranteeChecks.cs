@@ -33,6 +33,7 @@ internal static class GuaranteeChecks
         ("Clients/Etcd/EtcdFinalChecks.cs", [EtcdStreams]),
         ("Clients/Etcd/", [EtcdOracle]),
         ("Clients/Hiccups/", [SeedChecks.Hiccups]),
+        ("Clients/RareBranches/", [RareBranches]),
         ("Clients/SickMinority/MemberClaims.cs", [SickMinority, SeedChecks.Hiccups, RareBranches]),
         ("Clients/SickMinority/", [SickMinority]),
         ("Cluster/ExitCheck.cs", [Recovery]),

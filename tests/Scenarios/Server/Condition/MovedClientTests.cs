@@ -177,6 +177,39 @@ public sealed class MovedClientTests
         }
     });
 
+    /// <summary>A server looks for expired polls three times in an election timeout, so each delay occurs.</summary>
+    [Fact]
+    public void The_first_poll_of_a_Clerk_waits_for_a_server_that_ends_it_late() => SickLab.Run(async lab =>
+    {
+        var host = lab.World.AddNode("watcher", _ => { });
+        var options = new ClerkOptions
+        {
+            ClusterId = SimCluster.ClusterId,
+            Endpoints = [lab.Sick.Node.Options.Address, lab.Healthy.Node.Options.Address],
+        };
+        var from = await lab.PutAsync("other");
+        var polls = new List<Task<KvEvents>>();
+        host.Start();
+        for (var clerk = 0; clerk < 8; clerk++)
+        {
+            host.Post(() => polls.Add(PollAsync()));
+            await lab.SleepAsync(0.05);
+        }
+
+        await lab.PutAsync("other");
+        var compaction = new CompactionRequest { Revision = await lab.PutAsync("other") };
+        Assert.Null(await lab.ErrorOfAsync(lab.Leader, compaction));
+        await lab.UntilAsync(() => polls.TrueForAll(poll => poll.IsCompleted), 7);
+
+        Assert.All(await Task.WhenAll(polls), events => Assert.Equal(compaction.Revision, events.Revision));
+
+        async Task<KvEvents> PollAsync()
+        {
+            await using var clerk = new Clerk(host.Platform!, options);
+            return await clerk.ReadEventsAsync(KvScan.Of("k"), from, TimeSpan.FromSeconds(5));
+        }
+    });
+
     /// <summary>The watch has read one change, and pauses within the long revision after it.</summary>
     [Fact]
     public void A_watch_that_is_sent_elsewhere_skips_no_change_that_it_has_read() => SickLab.Run(async lab =>
