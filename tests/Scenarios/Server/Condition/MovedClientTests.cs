@@ -273,7 +273,7 @@ public sealed class MovedClientTests
         });
 
     [Fact]
-    public void A_member_whose_link_alone_is_full_sends_its_reads_away_and_keeps_its_watches() => SickLab.Run(async lab =>
+    public void A_member_whose_link_alone_is_full_sends_only_its_reads_away() => SickLab.Run(async lab =>
     {
         var watch = await lab.OpenAsync(lab.Sick, Watch("k"));
         lab.NarrowLinksOf(lab.Sick);
