@@ -100,6 +100,9 @@ public sealed record RaftOptions
     /// <summary>How long a caller of a user's state machine waits by default. Several elections fit into it.</summary>
     internal TimeSpan CallTimeout => TimeSpan.FromSeconds(10) + (10 * ElectionTimeout);
 
+    /// <summary>The longest fault that clients must not notice, however short the election timeout is.</summary>
+    internal TimeSpan Hiccup { get; init; } = TimeSpan.FromSeconds(2);
+
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
     /// <summary>Checks the settings.</summary>

@@ -22,7 +22,7 @@ public sealed class MovedClientTests
     private static RangeRequest Get => new() { Key = Bytes("k") };
 
     [Fact]
-    public void A_watch_ends_within_five_timeouts_and_a_quiet_one_learns_its_revision() => SickLab.Run(async lab =>
+    public void A_watch_ends_within_six_timeouts_and_a_quiet_one_learns_its_revision() => SickLab.Run(async lab =>
     {
         var quiet = await lab.OpenAsync(lab.Sick, Watch("quiet"));
         var busy = await lab.OpenAsync(lab.Sick, Watch("k"));
@@ -31,7 +31,7 @@ public sealed class MovedClientTests
 
         lab.Hold(lab.Sick);
         await lab.PutAsync("k");
-        await lab.UntilAsync(() => quiet.End.IsCompleted && busy.End.IsCompleted, 5);
+        await lab.UntilAsync(() => quiet.End.IsCompleted && busy.End.IsCompleted, 6);
 
         var failure = (await quiet.End)!;
         Assert.Equal((GrpcStatus.Unavailable, Elsewhere), (failure.Status, failure.Message));
@@ -75,7 +75,7 @@ public sealed class MovedClientTests
         await lab.PutAsync("k");
 
         var read = await lab.OpenAsync(lab.Sick, Get);
-        await lab.UntilAsync(() => read.End.IsCompleted, 4);
+        await lab.UntilAsync(() => read.End.IsCompleted, 4.5);
 
         Assert.Equal(Elsewhere, (await read.End)?.Message);
     });
@@ -118,9 +118,10 @@ public sealed class MovedClientTests
     });
 
     [Fact]
-    public void A_member_that_replays_takes_no_client_from_its_start_on() => SickLab.Run(async lab =>
+    public void A_member_whose_replay_lasts_sends_its_clients_away_quickly() => SickLab.Run(async lab =>
     {
         await lab.RestartSlowlyAsync();
+        Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, Get));
         await lab.SleepAsync(0.5);
         var began = lab.World.Now;
 
@@ -165,7 +166,7 @@ public sealed class MovedClientTests
 
         lab.Hold(lab.Sick);
         var revision = await lab.PutAsync("k");
-        await lab.UntilAsync(() => watch!.IsCompleted, 5);
+        await lab.UntilAsync(() => watch!.IsCompleted, 6);
 
         Assert.Equal(revision, Assert.Single((await watch!).Changes).Item.ModRevision);
 
@@ -173,6 +174,39 @@ public sealed class MovedClientTests
         {
             await using var clerk = new Clerk(host.Platform!, options);
             return await clerk.ReadEventsAsync(KvScan.Of("k"), from, TimeSpan.FromMinutes(1));
+        }
+    });
+
+    /// <summary>A server looks for expired polls three times in an election timeout, so each delay occurs.</summary>
+    [Fact]
+    public void The_first_poll_of_a_Clerk_waits_for_a_server_that_ends_it_late() => SickLab.Run(async lab =>
+    {
+        var host = lab.World.AddNode("watcher", _ => { });
+        var options = new ClerkOptions
+        {
+            ClusterId = SimCluster.ClusterId,
+            Endpoints = [lab.Sick.Node.Options.Address, lab.Healthy.Node.Options.Address],
+        };
+        var from = await lab.PutAsync("other");
+        var polls = new List<Task<KvEvents>>();
+        host.Start();
+        for (var clerk = 0; clerk < 8; clerk++)
+        {
+            host.Post(() => polls.Add(PollAsync()));
+            await lab.SleepAsync(0.05);
+        }
+
+        await lab.PutAsync("other");
+        var compaction = new CompactionRequest { Revision = await lab.PutAsync("other") };
+        Assert.Null(await lab.ErrorOfAsync(lab.Leader, compaction));
+        await lab.UntilAsync(() => polls.TrueForAll(poll => poll.IsCompleted), 7);
+
+        Assert.All(await Task.WhenAll(polls), events => Assert.Equal(compaction.Revision, events.Revision));
+
+        async Task<KvEvents> PollAsync()
+        {
+            await using var clerk = new Clerk(host.Platform!, options);
+            return await clerk.ReadEventsAsync(KvScan.Of("k"), from, TimeSpan.FromSeconds(5));
         }
     });
 
@@ -239,16 +273,16 @@ public sealed class MovedClientTests
         });
 
     [Fact]
-    public void A_member_whose_link_alone_is_full_sends_its_clients_away() => SickLab.Run(async lab =>
+    public void A_member_whose_link_alone_is_full_sends_only_its_reads_away() => SickLab.Run(async lab =>
     {
         var watch = await lab.OpenAsync(lab.Sick, Watch("k"));
         lab.NarrowLinksOf(lab.Sick);
 
-        var errors = ReadBesideWritersAsync(lab, writers: 1, bytes: 100_000);
-        await lab.UntilAsync(() => watch.End.IsCompleted, 6);
+        var errors = await ReadBesideWritersAsync(lab, writers: 1, bytes: 100_000);
 
-        Assert.Equal(Elsewhere, (await watch.End)?.Message);
-        Assert.Equal(Elsewhere, (await errors)[^1]);
+        Assert.Equal(Elsewhere, errors[^1]);
+        Assert.False(watch.End.IsCompleted);
+        Assert.True(((WatchResponse)Assert.Single(watch.Responses)).Created);
     });
 
     [Theory]
