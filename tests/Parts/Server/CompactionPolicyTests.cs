@@ -37,6 +37,30 @@ public sealed class CompactionPolicyTests
         Assert.Equal([61, 122, 183], Due(policy, bytes: 936, through: 200, stateBytes: 122_000));
     }
 
+    [Theory]
+    [InlineData(3)]
+    [InlineData(30)]
+    public void A_state_that_grows_faster_than_its_log_gets_snapshots(int stateBytesForLogByte)
+    {
+        var policy = new CompactionPolicy(_options);
+
+        var due = Due(policy, bytes: 936, through: 1_000, index => index * 1_000 * stateBytesForLogByte);
+
+        Assert.InRange(due.Count, 2, 10);
+        Assert.InRange(due[0], 1, 15);
+    }
+
+    [Fact]
+    public void Changes_are_saved_whenever_the_state_has_grown_by_the_bytes_of_the_option()
+    {
+        var policy = new CompactionPolicy(_options);
+
+        var due = Enumerable.Range(1, 20)
+            .Where(index => policy.Applied(Entry(index, 936), stateBytes: index * 2_500, canCutChanges: true));
+
+        Assert.Equal([5, 10, 15, 20], due);
+    }
+
     [Fact]
     public void A_log_that_has_half_of_its_memory_needs_a_snapshot_whatever_the_state()
     {

@@ -26,8 +26,8 @@ public sealed record ReplicaOptions
     public int SnapshotEveryEntries { get; init; } = 10_000;
 
     /// <summary>
-    /// A snapshot is also taken when the log since the last one uses this much memory, if
-    /// <see cref="SnapshotLogPercent"/> allows it.
+    /// A snapshot is also taken when the log since the last one uses this much memory, or has let the state grow by
+    /// so much, if <see cref="SnapshotLogPercent"/> allows it.
     /// </summary>
     public long SnapshotEveryBytes
     {
@@ -36,9 +36,9 @@ public sealed record ReplicaOptions
     }
 
     /// <summary>
-    /// A snapshot is taken only when the log since the last one uses this percentage of the state's memory. A high
-    /// value costs memory and a slower restart, which replays the log. A low value costs writes to the disk. Snapshots
-    /// that contain only changes are taken 16 times as often.
+    /// A snapshot is taken only when the log since the last one uses this percentage of the memory of the smallest
+    /// state since then. A high value costs memory and a slower restart, which replays the log. A low value costs
+    /// writes to the disk. Snapshots that contain only changes are taken 16 times as often.
     /// </summary>
     public int SnapshotLogPercent { get; init; } = 50;
 

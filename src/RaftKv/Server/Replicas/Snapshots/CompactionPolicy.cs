@@ -5,7 +5,8 @@ namespace RaftKv.Server;
 /// <summary>
 /// Decides when to take a snapshot and how much of the log to keep. A snapshot is due when the log has grown in
 /// proportion to the state. At 50 %, snapshots write two bytes for each byte of the log, and a restart replays less
-/// than it loads.
+/// than it loads. The measure is the smallest state since the last snapshot (compare §5.1.2 of the dissertation): the
+/// present one may grow faster than the log, which would then never reach its proportion.
 /// </summary>
 /// <remarks>
 /// The decision depends only on the log and the resulting state, counted from the last snapshot that was due, whether
@@ -30,6 +31,9 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     private long _bytes;
     private long _uncutBytes;
 
+    // The smallest state after any of the entries in _bytes.
+    private long _leastStateBytes;
+
     /// <summary>The approximate memory of a log.</summary>
     public static long MemoryOf(RaftLog log) =>
         log.PayloadBytes + (EntryOverheadBytes * (log.LastIndex - log.BaseIndex));
@@ -45,6 +49,7 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
     /// <returns>Whether a snapshot is due.</returns>
     public bool Applied(in LogEntry entry, long stateBytes, bool canCutChanges = false, bool isMemoryShort = false)
     {
+        _leastStateBytes = _bytes == 0 ? stateBytes : Math.Min(_leastStateBytes, stateBytes);
         _bytes += entry.Data.Length + EntryOverheadBytes;
         _uncutBytes += entry.Data.Length + EntryOverheadBytes;
         // The other half is for the entries that arrive while the snapshot is saved.
@@ -52,8 +57,11 @@ internal sealed class CompactionPolicy(ReplicaOptions options)
             return true;
         var isLong = entry.Index.Value % options.SnapshotEveryEntries == 0
             || _bytes >= options.SnapshotEveryBytes
+            // A few short entries can have very many keys. The heap holds each twice, and a restart applies it again.
+            || stateBytes - _leastStateBytes >= options.SnapshotEveryBytes
             || (isMemoryShort && _bytes >= options.MaxLogBytes / PartOfShortLog);
-        if (!isLong || _bytes < stateBytes / 100 * options.SnapshotLogPercent / (canCutChanges ? ChangesFactor : 1))
+        var leastBytes = _leastStateBytes / 100 * options.SnapshotLogPercent / (canCutChanges ? ChangesFactor : 1);
+        if (!isLong || _bytes < leastBytes)
             return false;
         _bytes = 0;
         return true;
