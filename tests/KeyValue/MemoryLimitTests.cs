@@ -57,7 +57,7 @@ public sealed class MemoryLimitTests
 
         Assert.Equal(0, account.BytesOf(MemoryUse.Snapshots));
         Assert.Equal(keys, account.BytesOf(MemoryUse.Keys));
-        Assert.InRange(keys, 100 * 300, 100 * 600);
+        Assert.InRange(keys, 100 * 270, 100 * 570);
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public sealed class RestartMemoryTests
     public void Long_values_give_way_to_the_keys_that_follow_them()
     {
         Put("a", keys: 100, valueBytes: 10_000);
-        Put("b", keys: 3_000, valueBytes: 200);
+        Put("b", keys: 3_300, valueBytes: 200);
         Compact();
         const int Limit = 2_200_000;
 

@@ -220,6 +220,61 @@ public sealed class StoreTests
         }));
     }
 
+    [Fact]
+    public void A_small_key_and_its_value_take_two_objects_which_the_account_knows()
+    {
+        var (key, value) = (new KvKey(new byte[26]), new byte[64]);
+        var entry = new KvEntry(key);
+        entry.Put(value);
+
+        var allocated = AllocatedBy(() => (entry = new KvEntry(key)).Put(value));
+
+        Assert.InRange(allocated, 0, 200);
+        Assert.Equal(allocated, entry.ResidentBytes);
+        Assert.Equal(160 + 26 + 64, entry.MemoryBytes);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2_000)]
+    [InlineData((1 << 21) - 1)]
+    [InlineData(1 << 21)]
+    public void A_key_outlasts_values_of_all_lengths(int keyBytes)
+    {
+        var random = new Random(keyBytes);
+        var key = new KvKey(Draw(keyBytes));
+        var entry = new KvEntry(new KvKey(key.Span));
+        var (returned, expected) = (new List<KvKey> { entry.Key }, Array.Empty<byte>());
+        for (var step = 0; step < 100; step++)
+        {
+            var (copy, copied, digest) = (entry.Copy(space: null), expected, entry.Digest);
+            var value = Draw(random.GetItems([0, 1, 8, 500, 1_023, 1_024, 3_000], 1)[0]);
+            var appends = random.Next(2) == 0;
+            if (appends)
+                entry.Append(value);
+            else
+                entry.Put(value);
+            expected = appends ? [.. expected, .. value] : value;
+            returned.Add(entry.Key);
+            returned.RemoveRange(0, Math.Max(0, returned.Count - 3));
+
+            Assert.True(returned.TrueForAll(key.Equals));
+            Assert.Equal(expected, entry.Value.ToArray());
+            Assert.Equal(copied, copy.Value.ToArray());
+            Assert.Equal(digest, copy.Digest);
+        }
+
+        entry.Clear(entry.Key);
+        Assert.Equal(new KvEntry(key).Digest, entry.Digest);
+
+        byte[] Draw(int length)
+        {
+            var bytes = new byte[length];
+            random.NextBytes(bytes);
+            return bytes;
+        }
+    }
+
     private static long AllocatedBy(Action action)
     {
         var before = GC.GetAllocatedBytesForCurrentThread();

@@ -7,6 +7,8 @@ namespace RaftKv.KeyValue.Tests;
 public sealed class ValueMemoryTests
 {
     private const int MaxBytes = 100_000;
+    private const int ManyKeys = 8_000;
+    private const int WarmBytes = 2 << 20;
 
     private readonly List<ArrayFile> _files = [];
     private readonly ValueMemory _memory;
@@ -236,6 +238,61 @@ public sealed class ValueMemoryTests
         _files[0].IsFull = false;
         Put(0, 10);
         KvSnapshotCut.Optional(_state).Dispose();
+    }
+
+    [Fact]
+    public void Old_history_leaves_a_memory_that_is_not_full_and_no_snapshot_brings_it_back()
+    {
+        var (state, memory) = WithLongHistory(ampleDiskBytes: 1L << 40);
+        Assert.InRange(memory.Bytes, 0, WarmBytes);
+
+        KvRig.Write(new KvSnapshotCut(state, isChanges: true));
+        KvRig.Write(new KvSnapshotCut(state, isChanges: false));
+
+        Assert.InRange(memory.Bytes, 0, WarmBytes);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(16_000_000)]
+    public void Old_history_takes_at_most_a_sixteenth_of_an_ample_disk(long ampleDiskBytes)
+    {
+        var (state, memory) = WithLongHistory(ampleDiskBytes);
+
+        var part = ampleDiskBytes / 16;
+        Assert.InRange(state.Scratch!.Bytes, part, part == 0 ? 0 : part + state.Sizes.HistoryBlockBytes);
+        state.Close();
+        Assert.Equal(0, memory.ScratchBytes);
+    }
+
+    [Fact]
+    public void A_walk_through_the_past_reads_each_block_once_if_the_memory_has_space()
+    {
+        var (state, _) = WithLongHistory(ampleDiskBytes: 1L << 40);
+        var position = state.History.FirstOf(2 + ManyKeys);
+
+        for (var key = 0; key < ManyKeys; key++)
+            Assert.Equal(Value(key, 900), state.Past.Find($"{key:d4}", position).Read().Value.ToArray());
+
+        Assert.InRange(_files[0].Reads, 1, state.History.Bytes / (state.Sizes.HistoryBlockBytes / 2));
+    }
+
+    /// <summary>Writes each key twice, in scattered order, in a memory without a limit.</summary>
+    private (KvState State, ValueMemory Memory) WithLongHistory(long ampleDiskBytes)
+    {
+        _files.Add(new ArrayFile());
+        var memory = new ValueMemory(long.MaxValue, () => _files[0]) { AmpleDiskBytes = () => ampleDiskBytes };
+        var state = new KvState(new KvOptions { ValueMemory = memory });
+        state.BeginHistory();
+        state.Unsaved.Restart();
+        for (var write = 0; write < 2 * ManyKeys; write++, state.Revision++)
+        {
+            var key = write * 7_919 % ManyKeys;
+            var value = Value(write < ManyKeys ? key : 0, 900);
+            state.Write($"{key:d4}", state.Store.Find($"{key:d4}"), value, KvChange.Replace, 0);
+        }
+
+        return (state, memory);
     }
 
     private static byte[] Value(int key, int length) => [.. Enumerable.Repeat((byte)key, length)];

@@ -41,6 +41,7 @@ internal static class SmallSizes
             LeastLinkWindowBytes = Pick(old.LeastLinkWindowBytes, 1),
             SpilledStates = Pick(old.SpilledStates, old.SpilledStates, 0),
             QuicklySentBytes = Pick(old.QuicklySentBytes, old.QuicklySentBytes, 1),
+            WarmHistoryBlocks = Pick(old.WarmHistoryBlocks, 1, 3),
         };
         // Reads that wait for their places also wait for their connections.
         return sizes.PausedReads < old.PausedReads ? sizes with { UnsentReplyBytes = 100 } : sizes;

@@ -96,7 +96,7 @@ public sealed class HeapAccountTests
         GC.KeepAlive(value);
     });
 
-    /// <summary>An answer shares bytes with the store, and must count them, because it can outlive its keys.</summary>
+    /// <summary>An answer shares long values with the store, and must count them, because it can outlive them.</summary>
     [Fact]
     public void So_is_that_of_an_answer_that_waits_for_its_client() => ForMembers(20, async (member, random) =>
     {
@@ -125,7 +125,7 @@ public sealed class HeapAccountTests
         var waiting = Measure(member.Services.Memory) - before;
 
         var sharedValue = range.KeysOnly || value.Length <= 1_024 ? 0 : value.Length;
-        var shared = keys * (ArrayBytes + keyBytes + sharedValue);
+        var shared = keys * (sharedValue + (value.IsEmpty ? ArrayBytes + keyBytes : 0));
         Compare($"{keyBytes} + {value.Length} bytes, {request}", waiting with { Live = waiting.Live + shared });
         call.Cancel();
         await end;

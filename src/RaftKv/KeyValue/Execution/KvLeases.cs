@@ -18,7 +18,7 @@ internal sealed class KvLeases(WorkMeter work)
 
     private const long SlotBytes = 28;
     private const long LeaseObjectsBytes = 208;
-    private const long KeyNodeBytes = 72;
+    private const long KeyObjectsBytes = 100;
 
     /// <summary>The work of a change in a sorted set.</summary>
     private const int TreeWork = 4;
@@ -34,6 +34,7 @@ internal sealed class KvLeases(WorkMeter work)
     // In the order in which they end.
     private readonly SortedSet<(long DueMs, long Id)> _due = [];
     private long _keys;
+    private long _keyBytes;
     private long _changes;
 
     public int Count => _byId.Count;
@@ -41,7 +42,8 @@ internal sealed class KvLeases(WorkMeter work)
     public long MemoryBytes => ((long)OverheadBytes * Count) + (KeyBytes * _keys);
 
     /// <summary>The real memory. <see cref="MemoryBytes"/> is that of the quota, on which all releases agree.</summary>
-    public long ResidentBytes => (SlotBytes * _byId.Capacity) + (LeaseObjectsBytes * Count) + (KeyNodeBytes * _keys);
+    public long ResidentBytes =>
+        (SlotBytes * _byId.Capacity) + (LeaseObjectsBytes * Count) + (KeyObjectsBytes * _keys) + _keyBytes;
 
     /// <summary>The leases' part of the state hash. Each entry's hash covers the entry's lease.</summary>
     public ulong Digest { get; private set; }
@@ -134,12 +136,15 @@ internal sealed class KvLeases(WorkMeter work)
         if (from != 0 && _byId[from].Keys.Remove(key))
         {
             _keys--;
+            _keyBytes -= key.Length;
             CountChange(_byId[from].Keys);
         }
 
-        if (to != 0 && _byId[to].Keys.Add(key))
+        // With a copy, the memory does not depend on who else has the key's array.
+        if (to != 0 && _byId[to].Keys.Add(new KvKey(key.Span)))
         {
             _keys++;
+            _keyBytes += key.Length;
             CountChange(_byId[to].Keys);
         }
     }

@@ -72,7 +72,7 @@ internal sealed class KvReads(KvState state, KvRun run, KvSlices slices, KvScann
             await slices.PauseIfDue();
             if (range.Hides(entry.KeyBytes))
                 continue;
-            _readBytes += entry.Key.Length + entry.Length + ItemBytes;
+            _readBytes += entry.KeyBytes.Length + entry.Length + ItemBytes;
             if (count > 1)
                 CheckSize();
             items.Add(state.Past.Present(entry).Read());

@@ -198,7 +198,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         if (HasHistory)
         {
             if (entry.Lease != lease)
-                Leases.Move(entry.Key, entry.Lease, lease);
+                Leases.Move(key, entry.Lease, lease);
             (entry.CreateRevision, entry.ModRevision, entry.Version) = (created, Revision + 1, version);
             (entry.Lease, entry.LastRecord) = (lease, record);
         }
@@ -220,7 +220,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
             return;
         Leases.Move(key, entry.Lease, 0);
         // With a new entry for each key, a large deletion would spend a third of its time on getting memory.
-        entry.Clear();
+        entry.Clear(key);
         entry.LastRecord = record;
         Deleted.Add(entry);
     }
@@ -252,7 +252,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         var entry = Store.Find(key);
         Changes++;
         Work.Copy(value.Length);
-        Leases.Move(entry?.Key ?? key, entry?.Lease ?? 0, item?.Lease ?? 0);
+        Leases.Move(key, entry?.Lease ?? 0, item?.Lease ?? 0);
         if (entry is not null)
             Exclude(entry);
         Deleted.Remove(key);

@@ -44,7 +44,7 @@ internal sealed class StateMemory(KvState state, MemoryAccount account) : IDispo
     /// <summary>The state's part of <see cref="MemoryUse.History"/>.</summary>
     public long HistoryBytes => state.History.ResidentBytes + state.Deleted.ResidentBytes + DeletedBytes;
 
-    private long DeletedBytes => ((long)KvEntry.EmptyObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
+    private long DeletedBytes => ((long)KvEntry.InlineObjectsBytes * state.Deleted.Count) + state.Deleted.KeyBytes;
 
     /// <summary>Updates the account for a state in service.</summary>
     public void Measure()

@@ -83,14 +83,15 @@ internal sealed class HistoryBlock
 
     /// <summary>Reads a record.</summary>
     /// <remarks>
-    /// A walk in key order needs one record of each block. If each of them brought its block back, the garbage would be
-    /// hundreds of times as large as the records, and old enough to need full collections.
+    /// A walk in key order needs one record of each block. If each of them brought its block back into a full memory,
+    /// the garbage would be hundreds of times as large as the records, and old enough to need full collections.
     /// </remarks>
     public ReadOnlyMemory<byte> Record(int slot)
     {
         if (_movable is not { IsCold: true } cold || Count < FewRecords)
             return Record(slot, _movable?.Read() ?? _bytes);
-        if (slot != _lastMiss.Slot && cold.Space.Reads < _lastMiss.RecentUntil)
+        if (cold.Space.Memory.HasSpaceFor(cold.Length)
+            || (slot != _lastMiss.Slot && cold.Space.Reads < _lastMiss.RecentUntil))
             return Record(slot, cold.Read());
         var record = cold.PeekCold(_offsets[slot].._offsets[slot + 1]);
         _lastMiss = (slot, cold.Space.Reads + RecentReads);
@@ -168,6 +169,13 @@ internal sealed class HistoryBlock
         BytesBefore += next.BytesBefore - BytesUpTo(Count);
         SeparateBefore += next.SeparateBefore - SeparateUpTo(Count);
         ResidentBefore = next.ResidentBefore - ResidentBytes;
+    }
+
+    /// <summary>Frees the memory of a closed block's records, if the disk has plenty of space.</summary>
+    public void MoveEarly()
+    {
+        if (_movable is { IsCold: false } warm && warm.Space.Memory.MayMoveEarly)
+            warm.TryMoveToDisk();
     }
 
     /// <summary>Lets records be added again.</summary>

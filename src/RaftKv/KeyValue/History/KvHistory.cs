@@ -156,8 +156,12 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <returns>The number.</returns>
     public long BeginBlock()
     {
-        if (Last.Count > 0)
-            _blocks.Add(Last.Close(space));
+        if (Last.Count == 0)
+            return End;
+        _blocks.Add(Last.Close(space));
+        // Watches and the pages of a list read the newest records. Few calls read the others.
+        if (_blocks.Count - _dropped > sizes.WarmHistoryBlocks)
+            _blocks[^(sizes.WarmHistoryBlocks + 1)].MoveEarly();
         return End;
     }
 

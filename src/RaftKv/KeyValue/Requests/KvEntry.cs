@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.IO.Hashing;
 
@@ -8,16 +9,19 @@ namespace RaftKv.KeyValue;
 /// sum over blocks. So the cost of an Append depends on the appended bytes only.
 /// </summary>
 /// <remarks>
-/// A small value is overwritten in place, and readers get a copy. A new array for each write would be slow: each
-/// garbage collection would have to find and move the new arrays, and with millions of keys this pauses the node for a
-/// long time.
+/// A small value is inline: it follows the key in the same array. It is overwritten in place, and readers get a copy. A
+/// new array for each write would be slow: each garbage collection would have to find and move the new arrays, and with
+/// millions of keys this pauses the node for a long time.
 /// </remarks>
 internal sealed class KvEntry
 {
     private const int BlockBytes = 512;
 
-    /// <summary>The longest buffer that is overwritten, and copied for readers.</summary>
-    private const int SmallBytes = 1024;
+    /// <summary>Shorter values are inline. Readers get a copy of a buffer of up to this length.</summary>
+    private const int SmallBytes = 1 << InlineLengthBits;
+
+    private const int InlineLengthBits = 10;
+    private const int LongestInlineKey = int.MaxValue >> InlineLengthBits;
 
     /// <summary>The multiple to which the runtime rounds the length of an array.</summary>
     private const int ArrayAlignment = 8;
@@ -27,14 +31,14 @@ internal sealed class KvEntry
     /// </summary>
     private const int OverheadBytes = 160;
 
-    private static readonly ulong _emptyHash = HashOfBlocks([], from: 0);
-
-    // Each field costs megabytes in a large store. So the key has no object, and the value has one field for both of
-    // its forms: a byte[], or MovableBytes if it may move to the disk.
-    private readonly byte[] _key;
-    private object _value = Array.Empty<byte>();
-    private int _length;
-    private ulong _valueHash = _emptyHash;
+    // Each field costs megabytes in a large store, so these have two meanings.
+    //                with an inline value                       with a separate value
+    //   _bytes       the key, the value, spare capacity         the key, the value's hash
+    //   _separate    null                                       a byte[], or MovableBytes if it may move to the disk
+    //   _lengths     the key's length above the value's         the value's length
+    private byte[] _bytes = [];
+    private object? _separate;
+    private int _lengths;
 
     /// <summary>The quota adds this for each entry of a store with history.</summary>
     public const int MetadataBytes = 40;
@@ -42,20 +46,20 @@ internal sealed class KvEntry
     /// <summary>The bytes that count for a key, but that no snapshot has: there, its numbers take about 16.</summary>
     public const int UnsavedBytes = OverheadBytes + MetadataBytes - 16;
 
-    /// <summary>The memory that the objects of an entry really take, without the bytes of its key and value.</summary>
-    public const int ObjectsBytes = 136;
+    /// <summary>The memory of an entry with a separate value, without the bytes of its key and value.</summary>
+    public const int ObjectsBytes = InlineObjectsBytes + sizeof(ulong) + 24;
 
-    /// <summary>The same for an empty value or a deleted key, which have no array for the value.</summary>
-    public const int EmptyObjectsBytes = ObjectsBytes - 24;
+    /// <summary>The same for an inline value or a deleted key, which have one array.</summary>
+    public const int InlineObjectsBytes = 104;
 
     /// <summary>Creates an entry with an empty value.</summary>
-    public KvEntry(KvKey key) => _key = key.SharedBytes;
+    public KvEntry(KvKey key) => Empty(key);
 
     /// <summary>The key, as a new object. A search uses <see cref="CompareKeyTo"/>, which allocates nothing.</summary>
-    public KvKey Key => KvKey.Sharing(_key);
+    public KvKey Key => _bytes.Length == KeyLength ? KvKey.Sharing(_bytes) : new KvKey(KeyBytes);
 
     /// <summary>The bytes of the key.</summary>
-    public ReadOnlySpan<byte> KeyBytes => _key;
+    public ReadOnlySpan<byte> KeyBytes => _bytes.AsSpan(0, KeyLength);
 
     /// <summary>The key's hash in a <see cref="HashMapStore"/>.</summary>
     public uint BucketHash { get; set; }
@@ -81,7 +85,7 @@ internal sealed class KvEntry
     public long LastRecord { get; set; }
 
     /// <summary>Length of the value.</summary>
-    public int Length => _length;
+    public int Length => IsInline ? _lengths & (SmallBytes - 1) : _lengths;
 
     /// <summary>The value, until the entry is written again.</summary>
     public ReadOnlyMemory<byte> LiveValue => Bytes;
@@ -90,10 +94,10 @@ internal sealed class KvEntry
     /// The value. The returned memory never changes: a small value is copied, and a large buffer is never overwritten.
     /// </summary>
     public ReadOnlyMemory<byte> Value =>
-        Bytes is { Array.Length: > SmallBytes } large ? large.AsMemory() : LiveValue.ToArray();
+        !IsInline && Bytes is { Array.Length: > SmallBytes } large ? large.AsMemory() : LiveValue.ToArray();
 
     /// <summary>A hash of key and value. It does not depend on how the value was written.</summary>
-    public ulong Digest => HashMixer.Mix(HashMixer.Mix(XxHash3.HashToUInt64(_key), (ulong)_length), _valueHash);
+    public ulong Digest => HashMixer.Mix(HashMixer.Mix(XxHash3.HashToUInt64(KeyBytes), (ulong)Length), ValueHash);
 
     /// <summary>A hash of the whole entry. Without revisions, it is that of snapshots before history.</summary>
     public ulong StateDigest => ModRevision == 0 ? Digest : HashMixer.Mix(
@@ -104,13 +108,14 @@ internal sealed class KvEntry
     /// <summary>
     /// The approximate memory of the entry. Quotas use it, so it must depend on key and value only.
     /// </summary>
-    public long MemoryBytes => OverheadBytes + (long)_key.Length + _length;
+    public long MemoryBytes => OverheadBytes + (long)KeyLength + Length;
 
     /// <summary>The memory of the entry that cannot move to the disk. It differs between replicas.</summary>
-    public long ResidentBytes => (_length == 0 ? EmptyObjectsBytes : ObjectsBytes) + RoundedUp(ContentBytes);
+    public long ResidentBytes => (IsInline ? InlineObjectsBytes : ObjectsBytes) + RoundedUp(ContentBytes);
 
     /// <summary>The part of <see cref="ResidentBytes"/> that the key and the value take.</summary>
-    public int ContentBytes => _key.Length + (Movable is null ? Buffer.Length : MovableBytes.ObjectBytes);
+    public int ContentBytes =>
+        IsInline ? _bytes.Length : KeyLength + (Movable is null ? Buffer.Length : MovableBytes.ObjectBytes);
 
     /// <summary>
     /// The entry for a snapshot. The value is valid until the entry is written again. If it is on the disk, it stays
@@ -127,12 +132,23 @@ internal sealed class KvEntry
         Lease = Lease,
     };
 
-    private MovableBytes? Movable => _value as MovableBytes;
+    private bool IsInline => _separate is null;
 
-    /// <summary>The array of a value that cannot move.</summary>
-    private byte[] Buffer => (byte[])_value;
+    private int KeyLength => IsInline ? _lengths >> InlineLengthBits : _bytes.Length - sizeof(ulong);
 
-    private ArraySegment<byte> Bytes => Movable?.Read() ?? new ArraySegment<byte>(Buffer, 0, _length);
+    private int InlineCapacity => _bytes.Length - KeyLength;
+
+    private MovableBytes? Movable => _separate as MovableBytes;
+
+    /// <summary>The array of a separate value that cannot move.</summary>
+    private byte[] Buffer => (byte[])_separate!;
+
+    private ArraySegment<byte> Bytes => IsInline
+        ? new ArraySegment<byte>(_bytes, KeyLength, Length)
+        : Movable?.Read() ?? new ArraySegment<byte>(Buffer, 0, Length);
+
+    private ulong ValueHash =>
+        IsInline ? HashOfBlocks(Bytes, from: 0) : BinaryPrimitives.ReadUInt64LittleEndian(_bytes.AsSpan(KeyLength));
 
     /// <summary>Whether this is the entry of a key.</summary>
     public bool HasKey(KvKey key) => KeyBytes.SequenceEqual(key.Span);
@@ -153,36 +169,53 @@ internal sealed class KvEntry
     {
         Drop();
         if (MovableBytes.TryShare(space, command, value) is { } shared)
-            _value = shared;
+        {
+            SetSeparate(shared, value.Length, HashOfBlocks(value, from: 0));
+        }
+        else if (MayBeInline(value.Length))
+        {
+            if (!IsInline || !Fits(InlineCapacity, value.Length))
+                AllocateInline(RoundedUp(value.Length), kept: []);
+            WriteInline(value, offset: 0);
+        }
         else
-            CopyIn(value);
-        _length = value.Length;
-        _valueHash = HashOfBlocks(value, from: 0);
+        {
+            SetSeparate(CopyOf(value), value.Length, HashOfBlocks(value, from: 0));
+        }
     }
 
     /// <summary>Appends a copy of <paramref name="value"/> to the value.</summary>
     public void Append(ReadOnlySpan<byte> value)
     {
-        var buffer = Movable?.Take() ?? Buffer;
-        var length = checked(_length + value.Length);
+        var oldLength = Length;
+        var length = checked(oldLength + value.Length);
+        if (IsInline && MayBeInline(length))
+        {
+            if (length > InlineCapacity)
+                AllocateInline(Math.Clamp(2 * InlineCapacity, length, SmallBytes), kept: Bytes);
+            WriteInline(value, oldLength);
+            return;
+        }
+
+        var hash = ValueHash;
+        var buffer = IsInline ? LiveValue.ToArray() : Movable?.Take() ?? Buffer;
         if (length > buffer.Length)
             Array.Resize(ref buffer, (int)Math.Min(Math.Max(length, 2L * buffer.Length), Array.MaxLength));
-        value.CopyTo(buffer.AsSpan(_length));
+        value.CopyTo(buffer.AsSpan(oldLength));
 
-        var lastBlock = _length - (_length % BlockBytes);
-        _valueHash -= HashOfBlocks(buffer.AsSpan(0, _length), lastBlock);
-        _valueHash += HashOfBlocks(buffer.AsSpan(0, length), lastBlock);
-        _value = buffer;
-        _length = length;
+        var lastBlock = oldLength - (oldLength % BlockBytes);
+        hash -= HashOfBlocks(buffer.AsSpan(0, oldLength), lastBlock);
+        hash += HashOfBlocks(buffer.AsSpan(0, length), lastBlock);
+        SetSeparate(buffer, length, hash);
     }
 
     /// <summary>Lets the value move to the disk, unless it is short.</summary>
     public void LetMove(ScratchSpace? space)
     {
-        if (space is null || Movable is not null || _length < space.Memory.SmallestBytes)
+        if (space is null || Movable is not null || Length < space.Memory.SmallestBytes)
             return;
         if (!space.Memory.Discards || !KeyBytes.StartsWith(KvKey.InternalPrefix))
-            _value = new MovableBytes(space, Buffer, _length);
+            SetSeparate(new MovableBytes(space, IsInline ? LiveValue.ToArray() : Buffer, Length), Length, ValueHash);
     }
 
     /// <summary>Copies the entry, so that this one can change.</summary>
@@ -190,7 +223,13 @@ internal sealed class KvEntry
     public KvEntry Copy(ScratchSpace? space)
     {
         var copy = (KvEntry)MemberwiseClone();
-        copy._value = Bytes is { Array: { Length: > SmallBytes } large, Offset: 0 } ? large : LiveValue.ToArray();
+        copy._bytes = [.. _bytes];
+        if (!IsInline)
+        {
+            copy._separate =
+                Bytes is { Array: { Length: > SmallBytes } large, Offset: 0 } ? large : LiveValue.ToArray();
+        }
+
         copy.LetMove(space);
         return copy;
     }
@@ -201,38 +240,82 @@ internal sealed class KvEntry
         if (Movable is not { } movable)
             return;
         movable.Drop();
-        _value = Array.Empty<byte>();
+        _separate = Array.Empty<byte>();
     }
 
     /// <summary>Gives the value away, like <see cref="Drop"/>, if a copy would read the disk or be long.</summary>
     public MovableBytes? TakeValue(int longFrom)
     {
-        if (Movable is not { } movable || (!movable.IsCold && _length < longFrom))
+        if (Movable is not { } movable || (!movable.IsCold && Length < longFrom))
             return null;
-        _value = Array.Empty<byte>();
+        _separate = Array.Empty<byte>();
         return movable;
     }
 
     /// <summary>Forgets the value and the metadata of a deleted key.</summary>
-    public void Clear()
+    /// <param name="key">The entry's key, whose array replaces the one with the value.</param>
+    public void Clear(KvKey key)
     {
-        (_value, _length, _valueHash) = (Array.Empty<byte>(), 0, _emptyHash);
+        Empty(key);
         SetMetadata(default);
     }
 
-    [SuppressMessage("ApiDesign", "RS0030", Justification = "The copy overwrites the whole new array.")]
-    private void CopyIn(ReadOnlySpan<byte> value)
+    /// <summary>Shares the key's array. It has no capacity for a value, so nothing is ever written to it.</summary>
+    private void Empty(KvKey key)
     {
-        if (value.Length > SmallBytes)
-            _value = GC.AllocateUninitializedArray<byte>(value.Length);
-        else if (!Fits(Buffer, value.Length))
-            _value = value.IsEmpty ? [] : new byte[RoundedUp(value.Length)];
-        value.CopyTo(Buffer);
+        if (key.Length <= LongestInlineKey)
+        {
+            (_bytes, _separate, _lengths) = (key.SharedBytes, null, key.Length << InlineLengthBits);
+            return;
+        }
+
+        (_bytes, _separate) = (WithRoomForHash(key.Span), Array.Empty<byte>());
+        Put([]);
     }
 
-    /// <summary>Whether the buffer may be overwritten with a value, and is not much too large for it.</summary>
-    private static bool Fits(byte[] buffer, int length) => buffer.Length <= SmallBytes && length <= buffer.Length
-        && RoundedUp(length) >= buffer.Length - (buffer.Length / 4);
+    private bool MayBeInline(int length) => length < SmallBytes && KeyLength <= LongestInlineKey;
+
+    private void AllocateInline(int capacity, ReadOnlySpan<byte> kept)
+    {
+        var key = KeyBytes;
+        var bytes = new byte[key.Length + capacity];
+        key.CopyTo(bytes);
+        kept.CopyTo(bytes.AsSpan(key.Length));
+        (_bytes, _separate, _lengths) = (bytes, null, (key.Length << InlineLengthBits) + kept.Length);
+    }
+
+    private void WriteInline(ReadOnlySpan<byte> end, int offset)
+    {
+        end.CopyTo(_bytes.AsSpan(KeyLength + offset));
+        _lengths = (KeyLength << InlineLengthBits) + offset + end.Length;
+    }
+
+    private void SetSeparate(object value, int length, ulong hash)
+    {
+        if (IsInline)
+            _bytes = WithRoomForHash(KeyBytes);
+        (_separate, _lengths) = (value, length);
+        BinaryPrimitives.WriteUInt64LittleEndian(_bytes.AsSpan(KeyLength), hash);
+    }
+
+    private static byte[] WithRoomForHash(ReadOnlySpan<byte> key)
+    {
+        var bytes = new byte[key.Length + sizeof(ulong)];
+        key.CopyTo(bytes);
+        return bytes;
+    }
+
+    [SuppressMessage("ApiDesign", "RS0030", Justification = "The copy overwrites the whole new array.")]
+    private static byte[] CopyOf(ReadOnlySpan<byte> value)
+    {
+        var copy = GC.AllocateUninitializedArray<byte>(value.Length);
+        value.CopyTo(copy);
+        return copy;
+    }
+
+    /// <summary>Whether a value may overwrite an inline one, whose capacity is not much too large for it.</summary>
+    private static bool Fits(int capacity, int length) =>
+        length <= capacity && RoundedUp(length) >= capacity - (capacity / 4);
 
     private static int RoundedUp(int length) =>
         length > SmallBytes ? length : (length + ArrayAlignment - 1) & -ArrayAlignment;

@@ -12,6 +12,9 @@ internal sealed class ChangedEntries(KvState state, long first, long end) : IEnt
     private readonly Dictionary<KvKey, KvItem> _kept = [];
     private long _next = state.History.Existing(first);
 
+    // Stands on the record before _next. Unlike KvHistory.Read, it brings no block back from the disk.
+    private readonly IEnumerator<StoredRecord> _records = state.History.Cut(state.History.Existing(first));
+
     /// <summary>The first record.</summary>
     public long First => first;
 
@@ -32,11 +35,14 @@ internal sealed class ChangedEntries(KvState state, long first, long end) : IEnt
             return CutStep.End;
         var number = _next;
         _next = state.History.After(number);
+        _records.MoveNext();
         var later = state.History.NextOfKey(number);
         if (later != 0 && later < end)
             return CutStep.Nothing;
-        var record = state.History.Read(number);
-        var key = new KvKey(record.KeyBytes);
+        var bytes = _records.Current.Bytes.Span;
+        var reader = new SpanReader(bytes, "history");
+        var record = HistoryRecord.Read(ref reader);
+        var key = new KvKey(bytes[record.Key]);
         var entry = state.Store.Find(key);
         var item = later != 0 ? state.History.Before(later, key, entry) : record.IsDelete ? null : entry!.LiveItem;
         if (_kept.TryGetValue(key, out var kept))

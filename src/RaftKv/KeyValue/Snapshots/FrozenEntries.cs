@@ -6,8 +6,8 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class FrozenEntries : IEntriesCut
 {
-    /// <summary>The memory of a node of the dictionary, and of its key object.</summary>
-    private const int NodeBytes = 80;
+    /// <summary>The memory of a node of the dictionary, and of its key without the bytes.</summary>
+    private const int NodeBytes = 104;
 
     private readonly SortedDictionary<KvKey, KvEntry?> _saved = [];
     private readonly ScratchSpace? _space;
@@ -32,7 +32,7 @@ internal sealed class FrozenEntries : IEntriesCut
             return;
         var copy = entry?.Copy(_space);
         _saved.Add(key, copy);
-        SavedBytes += NodeBytes + (copy?.ResidentBytes ?? 0);
+        SavedBytes += NodeBytes + key.Length + (copy?.ResidentBytes ?? 0);
     }
 
     /// <inheritdoc/>
@@ -68,7 +68,7 @@ internal sealed class FrozenEntries : IEntriesCut
 
         var (key, entry) = saved.Current;
         _saved.Remove(key);
-        SavedBytes -= NodeBytes + (entry?.ResidentBytes ?? 0);
+        SavedBytes -= NodeBytes + key.Length + (entry?.ResidentBytes ?? 0);
         Current = entry?.LiveItem ?? default;
         entry?.Drop();
         _last = key;

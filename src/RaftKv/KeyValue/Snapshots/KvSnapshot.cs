@@ -236,6 +236,7 @@ internal static class KvSnapshot
         if (isOfVersion4 ? state.Store.Find(key) is not null : previousKey is not null && previousKey >= key)
             throw reader.Malformed("key", "is out of order");
         var entry = new KvEntry(previousKey = key);
+        state.Store.Add(entry);
         entry.Put(block[reader.Bytes("value")]);
         if (state.HasHistory)
         {
@@ -244,7 +245,6 @@ internal static class KvSnapshot
             state.Leases.Move(key, 0, item.Lease);
         }
 
-        state.Store.Add(entry);
         state.Include(entry);
     }
 
