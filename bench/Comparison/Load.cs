@@ -36,19 +36,17 @@ internal static class Load
         await RunAsync(operate, callers, duration / 3);
         var (theirs, ours) = (servers.Cpu, Environment.CpuUsage.TotalTime);
         var times = await RunAsync(operate, callers, duration);
-        return Summarize(
-            times, duration, servers.Cpu - theirs, Environment.CpuUsage.TotalTime - ours, servers.Megabytes);
+        return Summarize(times, duration, servers.Cpu - theirs, Environment.CpuUsage.TotalTime - ours);
     }
 
     /// <summary>Makes the numbers of a row from the sorted times of its operations.</summary>
     /// <returns>
-    /// Operations a second, the microseconds of CPU time for each at the servers and in this process, the median and
-    /// the 99th percentile in milliseconds, and the servers' megabytes at the end.
+    /// Operations a second, the microseconds of CPU time for each at the servers and in this process, and the
+    /// median and the 99th percentile in milliseconds.
     /// </returns>
-    public static double[] Summarize(
-        double[] times, TimeSpan duration, TimeSpan serverCpu, TimeSpan clientCpu, double megabytes) =>
+    public static double[] Summarize(double[] times, TimeSpan duration, TimeSpan serverCpu, TimeSpan clientCpu) =>
     [
         times.Length / duration.TotalSeconds, serverCpu.TotalMicroseconds / times.Length,
-        clientCpu.TotalMicroseconds / times.Length, times[times.Length / 2], times[times.Length * 99 / 100], megabytes,
+        clientCpu.TotalMicroseconds / times.Length, times[times.Length / 2], times[times.Length * 99 / 100],
     ];
 }

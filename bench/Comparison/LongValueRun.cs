@@ -51,7 +51,6 @@ internal sealed class LongValueRun(int kilobytes, int callers)
     private async Task<EtcdCallers> StartAsync(PeerRun run)
     {
         var client = await run.StartWithEtcdApiAsync();
-        client.Server = await run.Servers.FindLeaderAsync();
         await Load.RunAsync(caller => client.PutAsync(caller, _value), callers, _turnOfGets);
         return client;
     }
@@ -95,7 +94,7 @@ internal sealed class LongValueRun(int kilobytes, int callers)
             _elapsed += Stopwatch.GetElapsedTime(began);
         }
 
-        public double[] Numbers() => Load.Summarize(
-            [.. _times.Order()], _elapsed, run.Servers.Cpu - _earlierServerCpu, _clientCpu, run.Servers.Megabytes);
+        public double[] Numbers() =>
+            Load.Summarize([.. _times.Order()], _elapsed, run.Servers.Cpu - _earlierServerCpu, _clientCpu);
     }
 }

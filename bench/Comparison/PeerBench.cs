@@ -13,7 +13,7 @@ internal static class PeerBench
     private static readonly string[] _ofSmallStore =
         ["leader", "single", "follower", "failover", "kubernetes", "narrow"];
     private static readonly string[] _ofLargeStore = ["restart", "join"];
-    private static readonly string[] _parts = [.. _ofSmallStore, "long", .. _ofLargeStore, "rolling"];
+    private static readonly string[] _parts = [.. _ofSmallStore, "memory", "long", .. _ofLargeStore, "rolling"];
     private static readonly string[] _operations = ["put", "get"];
     private static readonly LongValueRun[] _longValues = [new(16, callers: 16), new(256, callers: 8)];
 
@@ -66,6 +66,12 @@ internal static class PeerBench
                 yield return (peer.Name, row);
         }
 
+        foreach (var peer in parts.Contains("memory") ? peers : [])
+        {
+            await foreach (var row in MemoryRun.MeasureAsync(peer))
+                yield return (peer.Name, row);
+        }
+
         foreach (var run in parts.Contains("long") ? _longValues : [])
         {
             foreach (var result in await run.MeasureAsync([.. peers.Where(peer => peer.HasEtcdApi)], operations))
@@ -89,7 +95,7 @@ internal static class PeerBench
 
     private static void PrintMedians(List<(string Peer, Row Row)> results)
     {
-        Console.WriteLine("system\twhat\toperations/s\tserver CPU us\tclient CPU us\tmedian ms\t99 % ms\tmemory MB");
+        Console.WriteLine("system\twhat\toperations/s\tserver CPU us\tclient CPU us\tmedian ms\t99 % ms");
         foreach (var all in results
             .GroupBy(result => (result.Peer, result.Row.What), result => result.Row.Numbers)
             .OrderBy(all => all.Key.What, StringComparer.Ordinal))
@@ -108,5 +114,5 @@ internal static class PeerBench
 
 /// <summary>One measurement of one system.</summary>
 /// <param name="What">Its name in the report.</param>
-/// <param name="Numbers">One time, or the numbers of a <see cref="Load"/>.</param>
+/// <param name="Numbers">One time or size, or the numbers of a <see cref="Load"/>.</param>
 internal sealed record Row(string What, params double[] Numbers);

@@ -82,14 +82,18 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         _servers.Dispose();
     }
 
-    public async Task<EtcdCallers> StartWithEtcdApiAsync()
+    /// <summary>Starts the servers, and returns a client of their leader.</summary>
+    public async Task<IPeerClient> StartAsync()
     {
         await peer.PrepareAsync(_servers);
         peer.Start(_servers);
         await ConnectAsync();
         await NextPutAsync();
-        return (EtcdCallers)Client;
+        (Client as EtcdCallers)?.Server = await _servers.FindLeaderAsync();
+        return Client;
     }
+
+    public async Task<EtcdCallers> StartWithEtcdApiAsync() => (EtcdCallers)await StartAsync();
 
     private async Task<Row[]> ServeKubernetesAsync()
     {
@@ -104,7 +108,6 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         foreach (var member in _servers.Members)
             member.ProxyPort = link.Forward(member.PeerPort);
         var client = await StartWithEtcdApiAsync();
-        client.Server = await _servers.FindLeaderAsync();
         var value = new byte[1_000_000];
         var served = 0;
         var clock = Stopwatch.StartNew();
