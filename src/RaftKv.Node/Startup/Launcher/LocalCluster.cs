@@ -247,6 +247,10 @@ internal sealed class LocalCluster(
         if (file == Environment.ProcessPath
             && searched.Select(Path.TrimEndingDirectorySeparator).Contains(Path.GetDirectoryName(file)))
             return Path.GetFileName(file);
+        // The SDK installs a native tool as a link.
+        if (searched.Select(folder => new FileInfo(Path.Combine(folder, "raftkv")))
+            .FirstOrDefault(command => command.Exists)?.ResolveLinkTarget(returnFinalTarget: true)?.FullName == file)
+            return "raftkv";
         var relative = Path.GetRelativePath(Environment.CurrentDirectory, file);
         return relative == Path.GetFileName(file) ? Path.Combine(".", relative) : relative;
     }
