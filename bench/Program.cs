@@ -14,8 +14,8 @@ const string Usage = """
            shards PROGRAM     1, 8 and 64 shards: the CPU time of a put, and how much three and six nodes hold
            peers PROGRAM [ROUNDS [WORD...]]  RaftKv, etcd and Redis in turns; needs etcd and redis-server in the PATH
                                      WORD chooses systems (clerk, api, etcd, redis), operations (put, get)
-                                     and parts (leader, single, follower, failover, kubernetes, narrow, long,
-                                     restart, join).
+                                     and parts (leader, single, follower, failover, kubernetes, narrow, memory,
+                                     long, restart, join, rolling).
                                      The absolute path of another build adds that to the systems
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
                                      CASE: renewals, fleet, watchers or delete

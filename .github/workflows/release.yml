@@ -44,17 +44,24 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: .ci/release
+        env:
+          # The tools' packages refer to those of all systems in the matrix.
+          RAFTKV_NATIVE_SYSTEMS: linux-x64 linux-arm64 win-x64 osx-arm64
       - uses: actions/upload-artifact@v7
         with:
           name: ${{ matrix.system }}
-          path: artifacts/release/*.tar.gz
+          path: |
+            artifacts/release/*.tar.gz
+            artifacts/release/*.${{ matrix.system }}.*.nupkg
           if-no-files-found: error
-      # The packages run on every system, so one build is enough.
+      # The other packages run on every system, so one build is enough.
       - if: matrix.system == 'linux-x64'
         uses: actions/upload-artifact@v7
         with:
           name: packages
-          path: artifacts/release/*nupkg
+          path: |
+            artifacts/release/*nupkg
+            !artifacts/release/*.linux-x64.*.nupkg
           if-no-files-found: error
   image:
     needs: archive
@@ -126,6 +133,10 @@ jobs:
         run: |
           # The only source of a new runner is NuGet's public feed.
           feed=$(dotnet nuget list source --format short | awk 'NR == 1 { print $2 }')
+          # A tool cannot be installed before the packages of its systems are there.
+          for package in RaftKv.{Tool,HistoryChecker}.[a-z]*.nupkg; do
+            dotnet nuget push "$package" --source "$feed" --api-key "$KEY" --skip-duplicate
+          done
           dotnet nuget push '*.nupkg' --source "$feed" --api-key "$KEY" --skip-duplicate
       - if: env.HAS_REGISTRY == 'true'
         env:

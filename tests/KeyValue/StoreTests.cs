@@ -237,8 +237,6 @@ public sealed class StoreTests
     [Theory]
     [InlineData(1)]
     [InlineData(2_000)]
-    [InlineData((1 << 21) - 1)]
-    [InlineData(1 << 21)]
     public void A_key_outlasts_values_of_all_lengths(int keyBytes)
     {
         var random = new Random(keyBytes);

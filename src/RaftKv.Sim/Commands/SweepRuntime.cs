@@ -11,23 +11,29 @@ namespace RaftKv.Sim.Commands;
 internal static class SweepRuntime
 {
     private const string ProfilesOnlyHotCode = "DOTNET_TieredPGO_InstrumentOnlyHotCode";
+    private const string OptimizationDelay = "DOTNET_TC_CallCountingDelayMs";
     private const string CommandLineFile = "/proc/self/cmdline";
     private const long YoungestBytes = 128L << 20;
 
     /// <summary>A restart would cut off a debugger, or a tool that has started this process to trace it.</summary>
     private static bool IsObserved => Debugger.IsAttached || IsSet("DOTNET_DiagnosticPorts");
 
-    /// <summary>On Linux, starts a sweep again with these settings. Returns if it has them, or needs none.</summary>
+    /// <summary>On Linux, starts a command again with its settings. Returns if it has them, or needs none.</summary>
     public static void Apply(string[] arguments)
     {
         var isSweep = arguments is [] or ["sweep" or "coverage" or "bench", ..];
-        if (!isSweep || arguments.Contains("--program") || IsSet(ProfilesOnlyHotCode) || IsObserved)
+        var isOneRun = arguments is ["replay" or "timeline", ..];
+        var lacksSettings = isSweep ? !IsSet(ProfilesOnlyHotCode) : isOneRun && !IsSet(OptimizationDelay);
+        if (!lacksSettings || arguments.Contains("--program") || IsObserved)
             return;
         if (!OperatingSystem.IsLinux() || !File.Exists(CommandLineFile))
             return;
         // It also has the options of "dotnet" itself, and a zero after each word.
         var commandLine = File.ReadAllText(CommandLineFile).Split('\0').SkipLast(1);
-        ProcessRestart.Try(commandLine, SettingsFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes));
+        // One run ends before optimized code pays off. So it gets the runtime's own delay, and not the project's.
+        ProcessRestart.Try(commandLine, isSweep
+            ? SettingsFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
+            : new() { [OptimizationDelay] = $"{100:x}" });
     }
 
     /// <summary>The runtime reads all these numbers as hexadecimal.</summary>

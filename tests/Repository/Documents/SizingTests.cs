@@ -41,7 +41,7 @@ public sealed partial class SizingTests
 
     private static void AssertNoAlert(long keys, long valueBytes, long memoryBytes, long? quotaBytes)
     {
-        var residentBytes = keys * (160 + KeyBytes + (valueBytes < 1024 ? valueBytes : 40));
+        var residentBytes = keys * (140 + KeyBytes + (valueBytes < 1024 ? valueBytes : 64));
         var storeBytes = keys * (200 + KeyBytes + valueBytes);
         var factor = Number(Regex.Match(_page, @"Give each node ([\d.]+) times that sum, plus 64 MiB").Groups[1].Value);
         Assert.InRange(memoryBytes, (factor * residentBytes) + (64 * MiB), double.MaxValue);

@@ -19,6 +19,17 @@ public sealed class SweepRuntimeTests
         Assert.Empty(await YoungestSizeWithAsync("DOTNET_GCHeapHardLimit", $"{384 << 20:x}"));
     }
 
+    [LinuxFact]
+    public async Task A_replay_postpones_optimizing()
+    {
+        using var replay = new ChildProcess(["dotnet", Repository.ProgramOf("RaftKv.Sim"), "replay", "2"]);
+        await Eventually.HoldsAsync("the replay has started again", () =>
+            File.ReadAllText($"/proc/{replay.Id}/environ").Split('\0').Contains("DOTNET_TC_CallCountingDelayMs=64"));
+        await Eventually.HoldsAsync("the replay ends", () => replay.HasExited);
+
+        Assert.Equal(0, replay.ExitCode);
+    }
+
     /// <summary>Also checks that the sweep passes, and leaves no socket of its first runtime behind.</summary>
     private static async Task<string[]> YoungestSizeWithAsync(string variable, string value)
     {

@@ -9,8 +9,8 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class HashMapStore : IKvStore
 {
-    /// <summary>The memory of a new entry in the table, a bucket and a run that is half full.</summary>
-    public const int SlotBytes = 24;
+    /// <summary>The memory of a new entry in the table, its hash, a bucket and a run that is half full.</summary>
+    public const int SlotBytes = 28;
 
     private const int FewBuckets = 16;
 
@@ -22,6 +22,9 @@ internal sealed class HashMapStore : IKvStore
     // Buckets are chains of numbers through EntryTable.Next; 0: empty.
     private readonly List<int[]> _segments;
     private int _buckets;
+
+    // The hashes of the keys, by number. In the entries, each would cost a search of its bucket a cache miss.
+    private readonly List<uint[]> _hashes = [];
 
     // The largest power of two up to _buckets, minus one.
     private int _mask;
@@ -39,8 +42,8 @@ internal sealed class HashMapStore : IKvStore
     public int Count { get; private set; }
 
     /// <inheritdoc/>
-    public long ResidentBytes =>
-        _entries.ResidentBytes + _sorted.ResidentBytes + ((long)sizeof(int) * Math.Max(0, _buckets - FewBuckets));
+    public long ResidentBytes => _entries.ResidentBytes + _sorted.ResidentBytes
+        + ((long)(sizeof(int) + sizeof(uint)) * Math.Max(0, _buckets - FewBuckets));
 
     private int SegmentLength => 1 << _segmentBits;
 
@@ -51,13 +54,16 @@ internal sealed class HashMapStore : IKvStore
     public void Add(KvEntry entry)
     {
         var key = entry.Key;
-        entry.BucketHash = key.SeededHash;
+        var hash = key.SeededHash;
         // A snapshot's keys come in order, and the search of a bucket would cost each of them cache misses.
         if (_sorted.EndsBefore(key))
             _work.Visit();
-        else if (Find(key, entry.BucketHash) is not null)
+        else if (Find(key, hash) is not null)
             throw new ArgumentException("The key is in the store already.", nameof(entry));
         var number = _entries.Add(entry);
+        if (number >> _segmentBits == _hashes.Count)
+            _hashes.Add(new uint[SegmentLength]);
+        Hash(number) = hash;
         Link(number);
         _sorted.Add(key, number);
         if (++Count > _buckets)
@@ -71,7 +77,7 @@ internal sealed class HashMapStore : IKvStore
         if (_sorted.Remove(key) is not (var number and not 0))
             return null;
         var entry = _entries[number];
-        ref var link = ref Bucket(IndexOf(entry.BucketHash));
+        ref var link = ref Bucket(IndexOf(Hash(number)));
         while (link != number)
             link = ref _entries.Next(link);
         link = _entries.Next(number);
@@ -95,9 +101,8 @@ internal sealed class HashMapStore : IKvStore
         _work.Visit();
         for (var number = Bucket(IndexOf(hash)); number != 0; number = _entries.Next(number))
         {
-            var entry = _entries[number];
-            if (entry.BucketHash == hash && entry.HasKey(key))
-                return entry;
+            if (Hash(number) == hash && _entries[number].HasKey(key))
+                return _entries[number];
         }
 
         return null;
@@ -111,9 +116,11 @@ internal sealed class HashMapStore : IKvStore
 
     private ref int Bucket(int index) => ref _segments[index >> _segmentBits][index & (SegmentLength - 1)];
 
+    private ref uint Hash(int number) => ref _hashes[number >> _segmentBits][number & (SegmentLength - 1)];
+
     private void Link(int number)
     {
-        ref var bucket = ref Bucket(IndexOf(_entries[number].BucketHash));
+        ref var bucket = ref Bucket(IndexOf(Hash(number)));
         _entries.Next(number) = bucket;
         bucket = number;
     }

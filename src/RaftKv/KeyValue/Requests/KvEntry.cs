@@ -18,10 +18,7 @@ internal sealed class KvEntry
     private const int BlockBytes = 512;
 
     /// <summary>Shorter values are inline. Readers get a copy of a buffer of up to this length.</summary>
-    private const int SmallBytes = 1 << InlineLengthBits;
-
-    private const int InlineLengthBits = 10;
-    private const int LongestInlineKey = int.MaxValue >> InlineLengthBits;
+    private const int SmallBytes = 1024;
 
     /// <summary>The multiple to which the runtime rounds the length of an array.</summary>
     private const int ArrayAlignment = 8;
@@ -31,14 +28,14 @@ internal sealed class KvEntry
     /// </summary>
     private const int OverheadBytes = 160;
 
-    // Each field costs megabytes in a large store, so these have two meanings.
-    //                with an inline value                       with a separate value
-    //   _bytes       the key, the value, spare capacity         the key, the value's hash
-    //   _separate    null                                       a byte[], or MovableBytes if it may move to the disk
-    //   _lengths     the key's length above the value's         the value's length
-    private byte[] _bytes = [];
+    // Each field and each object costs megabytes in a large store. So _bytes has the key, and then the inline value or
+    // the hash of the separate one. An array with nothing but the key may be shared, because it is never written.
+    private readonly int _keyLength;
+    private byte[] _bytes;
+    private int _length;
+
+    // Null, a byte[], or MovableBytes if the value may move to the disk.
     private object? _separate;
-    private int _lengths;
 
     /// <summary>The quota adds this for each entry of a store with history.</summary>
     public const int MetadataBytes = 40;
@@ -53,16 +50,13 @@ internal sealed class KvEntry
     public const int InlineObjectsBytes = 104;
 
     /// <summary>Creates an entry with an empty value.</summary>
-    public KvEntry(KvKey key) => Empty(key);
+    public KvEntry(KvKey key) => (_bytes, _keyLength) = (key.SharedBytes, key.Length);
 
     /// <summary>The key, as a new object. A search uses <see cref="CompareKeyTo"/>, which allocates nothing.</summary>
-    public KvKey Key => _bytes.Length == KeyLength ? KvKey.Sharing(_bytes) : new KvKey(KeyBytes);
+    public KvKey Key => _bytes.Length == _keyLength ? KvKey.Sharing(_bytes) : new KvKey(KeyBytes);
 
     /// <summary>The bytes of the key.</summary>
-    public ReadOnlySpan<byte> KeyBytes => _bytes.AsSpan(0, KeyLength);
-
-    /// <summary>The key's hash in a <see cref="HashMapStore"/>.</summary>
-    public uint BucketHash { get; set; }
+    public ReadOnlySpan<byte> KeyBytes => _bytes.AsSpan(0, _keyLength);
 
     /// <summary>
     /// The revision that created the key. This and the next fields are 0 if the key was last written before the store
@@ -85,7 +79,7 @@ internal sealed class KvEntry
     public long LastRecord { get; set; }
 
     /// <summary>Length of the value.</summary>
-    public int Length => IsInline ? _lengths & (SmallBytes - 1) : _lengths;
+    public int Length => _length;
 
     /// <summary>The value, until the entry is written again.</summary>
     public ReadOnlyMemory<byte> LiveValue => Bytes;
@@ -97,7 +91,7 @@ internal sealed class KvEntry
         !IsInline && Bytes is { Array.Length: > SmallBytes } large ? large.AsMemory() : LiveValue.ToArray();
 
     /// <summary>A hash of key and value. It does not depend on how the value was written.</summary>
-    public ulong Digest => HashMixer.Mix(HashMixer.Mix(XxHash3.HashToUInt64(KeyBytes), (ulong)Length), ValueHash);
+    public ulong Digest => HashMixer.Mix(HashMixer.Mix(XxHash3.HashToUInt64(KeyBytes), (ulong)_length), ValueHash);
 
     /// <summary>A hash of the whole entry. Without revisions, it is that of snapshots before history.</summary>
     public ulong StateDigest => ModRevision == 0 ? Digest : HashMixer.Mix(
@@ -108,14 +102,14 @@ internal sealed class KvEntry
     /// <summary>
     /// The approximate memory of the entry. Quotas use it, so it must depend on key and value only.
     /// </summary>
-    public long MemoryBytes => OverheadBytes + (long)KeyLength + Length;
+    public long MemoryBytes => OverheadBytes + (long)_keyLength + _length;
 
     /// <summary>The memory of the entry that cannot move to the disk. It differs between replicas.</summary>
     public long ResidentBytes => (IsInline ? InlineObjectsBytes : ObjectsBytes) + RoundedUp(ContentBytes);
 
     /// <summary>The part of <see cref="ResidentBytes"/> that the key and the value take.</summary>
     public int ContentBytes =>
-        IsInline ? _bytes.Length : KeyLength + (Movable is null ? Buffer.Length : MovableBytes.ObjectBytes);
+        IsInline ? _bytes.Length : _keyLength + (Movable is null ? Buffer.Length : MovableBytes.ObjectBytes);
 
     /// <summary>
     /// The entry for a snapshot. The value is valid until the entry is written again. If it is on the disk, it stays
@@ -134,9 +128,7 @@ internal sealed class KvEntry
 
     private bool IsInline => _separate is null;
 
-    private int KeyLength => IsInline ? _lengths >> InlineLengthBits : _bytes.Length - sizeof(ulong);
-
-    private int InlineCapacity => _bytes.Length - KeyLength;
+    private int InlineCapacity => _bytes.Length - _keyLength;
 
     private MovableBytes? Movable => _separate as MovableBytes;
 
@@ -144,11 +136,11 @@ internal sealed class KvEntry
     private byte[] Buffer => (byte[])_separate!;
 
     private ArraySegment<byte> Bytes => IsInline
-        ? new ArraySegment<byte>(_bytes, KeyLength, Length)
-        : Movable?.Read() ?? new ArraySegment<byte>(Buffer, 0, Length);
+        ? new ArraySegment<byte>(_bytes, _keyLength, _length)
+        : Movable?.Read() ?? new ArraySegment<byte>(Buffer, 0, _length);
 
     private ulong ValueHash =>
-        IsInline ? HashOfBlocks(Bytes, from: 0) : BinaryPrimitives.ReadUInt64LittleEndian(_bytes.AsSpan(KeyLength));
+        IsInline ? HashOfBlocks(Bytes, from: 0) : BinaryPrimitives.ReadUInt64LittleEndian(_bytes.AsSpan(_keyLength));
 
     /// <summary>Whether this is the entry of a key.</summary>
     public bool HasKey(KvKey key) => KeyBytes.SequenceEqual(key.Span);
@@ -172,7 +164,7 @@ internal sealed class KvEntry
         {
             SetSeparate(shared, value.Length, HashOfBlocks(value, from: 0));
         }
-        else if (MayBeInline(value.Length))
+        else if (value.Length < SmallBytes)
         {
             if (!IsInline || !Fits(InlineCapacity, value.Length))
                 AllocateInline(RoundedUp(value.Length), kept: []);
@@ -187,9 +179,9 @@ internal sealed class KvEntry
     /// <summary>Appends a copy of <paramref name="value"/> to the value.</summary>
     public void Append(ReadOnlySpan<byte> value)
     {
-        var oldLength = Length;
+        var oldLength = _length;
         var length = checked(oldLength + value.Length);
-        if (IsInline && MayBeInline(length))
+        if (IsInline && length < SmallBytes)
         {
             if (length > InlineCapacity)
                 AllocateInline(Math.Clamp(2 * InlineCapacity, length, SmallBytes), kept: Bytes);
@@ -212,10 +204,11 @@ internal sealed class KvEntry
     /// <summary>Lets the value move to the disk, unless it is short.</summary>
     public void LetMove(ScratchSpace? space)
     {
-        if (space is null || Movable is not null || Length < space.Memory.SmallestBytes)
+        if (space is null || Movable is not null || _length < space.Memory.SmallestBytes)
             return;
-        if (!space.Memory.Discards || !KeyBytes.StartsWith(KvKey.InternalPrefix))
-            SetSeparate(new MovableBytes(space, IsInline ? LiveValue.ToArray() : Buffer, Length), Length, ValueHash);
+        if (space.Memory.Discards && KeyBytes.StartsWith(KvKey.InternalPrefix))
+            return;
+        SetSeparate(new MovableBytes(space, IsInline ? LiveValue.ToArray() : Buffer, _length), _length, ValueHash);
     }
 
     /// <summary>Copies the entry, so that this one can change.</summary>
@@ -246,7 +239,7 @@ internal sealed class KvEntry
     /// <summary>Gives the value away, like <see cref="Drop"/>, if a copy would read the disk or be long.</summary>
     public MovableBytes? TakeValue(int longFrom)
     {
-        if (Movable is not { } movable || (!movable.IsCold && Length < longFrom))
+        if (Movable is not { } movable || (!movable.IsCold && _length < longFrom))
             return null;
         _separate = Array.Empty<byte>();
         return movable;
@@ -256,53 +249,36 @@ internal sealed class KvEntry
     /// <param name="key">The entry's key, whose array replaces the one with the value.</param>
     public void Clear(KvKey key)
     {
-        Empty(key);
+        (_bytes, _separate, _length) = (key.SharedBytes, null, 0);
         SetMetadata(default);
     }
 
-    /// <summary>Shares the key's array. It has no capacity for a value, so nothing is ever written to it.</summary>
-    private void Empty(KvKey key)
-    {
-        if (key.Length <= LongestInlineKey)
-        {
-            (_bytes, _separate, _lengths) = (key.SharedBytes, null, key.Length << InlineLengthBits);
-            return;
-        }
-
-        (_bytes, _separate) = (WithRoomForHash(key.Span), Array.Empty<byte>());
-        Put([]);
-    }
-
-    private bool MayBeInline(int length) => length < SmallBytes && KeyLength <= LongestInlineKey;
-
     private void AllocateInline(int capacity, ReadOnlySpan<byte> kept)
     {
-        var key = KeyBytes;
-        var bytes = new byte[key.Length + capacity];
-        key.CopyTo(bytes);
-        kept.CopyTo(bytes.AsSpan(key.Length));
-        (_bytes, _separate, _lengths) = (bytes, null, (key.Length << InlineLengthBits) + kept.Length);
+        Allocate(capacity);
+        kept.CopyTo(_bytes.AsSpan(_keyLength));
+        _separate = null;
     }
 
     private void WriteInline(ReadOnlySpan<byte> end, int offset)
     {
-        end.CopyTo(_bytes.AsSpan(KeyLength + offset));
-        _lengths = (KeyLength << InlineLengthBits) + offset + end.Length;
+        end.CopyTo(_bytes.AsSpan(_keyLength + offset));
+        _length = offset + end.Length;
     }
 
     private void SetSeparate(object value, int length, ulong hash)
     {
         if (IsInline)
-            _bytes = WithRoomForHash(KeyBytes);
-        (_separate, _lengths) = (value, length);
-        BinaryPrimitives.WriteUInt64LittleEndian(_bytes.AsSpan(KeyLength), hash);
+            Allocate(sizeof(ulong));
+        (_separate, _length) = (value, length);
+        BinaryPrimitives.WriteUInt64LittleEndian(_bytes.AsSpan(_keyLength), hash);
     }
 
-    private static byte[] WithRoomForHash(ReadOnlySpan<byte> key)
+    private void Allocate(int bytesAfterKey)
     {
-        var bytes = new byte[key.Length + sizeof(ulong)];
-        key.CopyTo(bytes);
-        return bytes;
+        var bytes = new byte[_keyLength + bytesAfterKey];
+        KeyBytes.CopyTo(bytes);
+        _bytes = bytes;
     }
 
     [SuppressMessage("ApiDesign", "RS0030", Justification = "The copy overwrites the whole new array.")]
