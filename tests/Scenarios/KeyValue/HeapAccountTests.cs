@@ -96,7 +96,7 @@ public sealed class HeapAccountTests
         GC.KeepAlive(value);
     });
 
-    /// <summary>An answer shares long values with the store, and must count them, because it can outlive them.</summary>
+    /// <summary>An answer must count the bytes that it shares with the store: it can outlive its keys.</summary>
     [Fact]
     public void So_is_that_of_an_answer_that_waits_for_its_client() => ForMembers(20, async (member, random) =>
     {
