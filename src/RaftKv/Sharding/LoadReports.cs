@@ -29,7 +29,7 @@ internal static class LoadReports
         foreach (var limits in report.Limits)
         {
             var node = loads.Node(limits.Node);
-            var room = new NodeRoom(limits.QuotaBytes, limits.HeapBytes);
+            var room = new NodeCapacity(limits.QuotaBytes, limits.HeapBytes);
             if (limits.Node == report.Node)
                 node.TakeOwnLimits(room);
             else

@@ -10,8 +10,8 @@ namespace RaftKv.Sharding;
 /// <param name="Voters">The ids of the nodes that have each shard now; none if that is unknown.</param>
 /// <param name="Silent">The nodes that have not answered.</param>
 internal sealed record NodeSurvey(
-    IReadOnlyDictionary<int, NodeRoom> Rooms, IReadOnlyList<StoreSize> Sizes, IReadOnlyList<IReadOnlyList<int>> Voters,
-    IReadOnlyList<ShardNode> Silent)
+    IReadOnlyDictionary<int, NodeCapacity> Rooms, IReadOnlyList<StoreSize> Sizes,
+    IReadOnlyList<IReadOnlyList<int>> Voters, IReadOnlyList<ShardNode> Silent)
 {
     /// <summary>The disks of the nodes that have reported theirs.</summary>
     public IReadOnlyDictionary<int, DiskSpace> Disks { get; init; } = new SortedDictionary<int, DiskSpace>();
@@ -21,7 +21,7 @@ internal sealed record NodeSurvey(
 
     /// <summary>The survey of a store with empty shards, whose nodes all run and have no limits.</summary>
     public static NodeSurvey Blank(ShardMap map) => new(
-        new SortedDictionary<int, NodeRoom>(), new StoreSize[map.Shards.Count],
+        new SortedDictionary<int, NodeCapacity>(), new StoreSize[map.Shards.Count],
         [.. map.Shards.Select(_ => Array.Empty<int>())], []);
 
     public bool IsSilent(int node) => Silent.Any(silent => silent.Id == node);

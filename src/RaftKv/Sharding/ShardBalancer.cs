@@ -29,7 +29,7 @@ internal sealed class ShardBalancer
     {
         _map = map;
         _survey = survey;
-        var scale = new NodeRoom(Math.Max(LeastScaleBytes, survey.Sizes.Sum(size => size.QuotaBytes)), 0);
+        var scale = new NodeCapacity(Math.Max(LeastScaleBytes, survey.Sizes.Sum(size => size.QuotaBytes)), 0);
         var usual = survey.Rooms.Values.FirstOrDefault(room => room.HasLimit, scale);
         foreach (var node in map.Nodes.Where(node => !node.IsLeaving))
         {
@@ -214,11 +214,11 @@ internal sealed class ShardBalancer
     private sealed record Rules(Candidate[] Targets, Func<int, Candidate, bool> MayMove, bool MayPassOn);
 
     /// <summary>A node that stays. If it is silent, it gets a shard only if no other node can take it.</summary>
-    private sealed class Candidate(int id, NodeRoom room, long diskBytes, bool isSilent)
+    private sealed class Candidate(int id, NodeCapacity room, long diskBytes, bool isSilent)
     {
         public int Id => id;
 
-        public NodeRoom Room => room;
+        public NodeCapacity Room => room;
 
         public bool IsSilent => isSilent;
 

@@ -165,7 +165,7 @@ internal sealed class ShardReplica(ShardHost host, int shard)
             return true;
         if (await MeasureAsync(members) is not { } bytes || host.PromisedBytes is not { } promised)
             return false;
-        var room = new NodeRoom(QuotaBytes: 0, host.Node.Memory.LimitBytes);
+        var room = new NodeCapacity(QuotaBytes: 0, host.Node.Memory.LimitBytes);
         if (room.WhyTooSmallFor(new StoreSize(QuotaBytes: 0, promised + bytes)) is not { } lack)
         {
             _arrivingBytes = bytes;

@@ -10,7 +10,7 @@ internal sealed class Surveyor(NodeCalls calls, CancellationToken cancellationTo
     /// <summary>The first attempts may only open the connection.</summary>
     private const int Attempts = 3;
 
-    private readonly SortedDictionary<int, NodeRoom> _rooms = [];
+    private readonly SortedDictionary<int, NodeCapacity> _rooms = [];
     private readonly SortedDictionary<int, DiskSpace> _disks = [];
     private readonly SortedDictionary<int, string> _complaints = [];
     private readonly List<(int Shard, ServerStatus Status)> _copies = [];
@@ -76,7 +76,7 @@ internal sealed class Surveyor(NodeCalls calls, CancellationToken cancellationTo
 
     private void Note(int node, ServerStatus status)
     {
-        _rooms[node] = new NodeRoom(status.MaxStoreBytes, status.NodeMemoryBytes);
+        _rooms[node] = new NodeCapacity(status.MaxStoreBytes, status.NodeMemoryBytes);
         if (status.Disk is { } disk)
             _disks[node] = disk;
         if (status.Faults.Concat(status.Warnings).FirstOrDefault() is { } complaint)

@@ -48,9 +48,9 @@ public sealed class RestorePlacementTests
         var node = new KvOptions { Memory = new MemoryAccount(100), Limits = new KvLimits { MaxStoreBytes = 75 } };
         var size = new StoreSize(quotaBytes, heapBytes);
 
-        Assert.Equal(fills, NodeRoom.Of(node).FullnessWith(size) >= 1);
-        Assert.Equal(isTooLarge, NodeRoom.Of(node).WhyTooSmallFor(size) is not null);
-        Assert.Null(NodeRoom.Of(new KvOptions()).WhyTooSmallFor(size));
+        Assert.Equal(fills, NodeCapacity.Of(node).FullnessWith(size) >= 1);
+        Assert.Equal(isTooLarge, NodeCapacity.Of(node).WhyTooSmallFor(size) is not null);
+        Assert.Null(NodeCapacity.Of(new KvOptions()).WhyTooSmallFor(size));
     }
 
     private static VerifiedPart Part(long megabytes, params int[] voters) =>

@@ -128,7 +128,7 @@ public sealed class ShardBalancerTests
 
     private static NodeSurvey Survey(ShardMap map, params int[] sizes) => NodeSurvey.Blank(map) with
     {
-        Rooms = Enumerable.Range(1, 9).ToDictionary(id => id, _ => new NodeRoom(Quota, 0)),
+        Rooms = Enumerable.Range(1, 9).ToDictionary(id => id, _ => new NodeCapacity(Quota, 0)),
         Sizes = [.. sizes.Select(size => new StoreSize(size, 0))],
     };
 }

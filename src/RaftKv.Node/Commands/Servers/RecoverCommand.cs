@@ -122,7 +122,7 @@ internal static class RecoverCommand
     private static async Task RequireRoomAsync(NodeOptions options, StoreRecovery found)
     {
         var (size, _) = await found.MeasureAsync();
-        if (NodeRoom.Of(options.ToServerOptions().KeyValue).WhyTooSmallFor(size) is { } lack)
+        if (NodeCapacity.Of(options.ToServerOptions().KeyValue).WhyTooSmallFor(size) is { } lack)
             throw new UsageException(
                 $"Node {options.Id} cannot hold all shards: {lack}. Nothing has changed. Run the command with "
                 + "--to-backup FILE, and restore that file onto several nodes.");

@@ -68,7 +68,7 @@ internal sealed class ShardRestoreFlags
     private void CheckShare(ParseResult parsed, VerifiedPart[] own, NodeOptions options)
     {
         var size = own.Aggregate(default(StoreSize), (sum, part) => sum.Plus(part.Size));
-        var node = NodeRoom.Of(options.ToServerOptions().KeyValue);
+        var node = NodeCapacity.Of(options.ToServerOptions().KeyValue);
         if (node.WhyTooSmallFor(size) is { } lack && !parsed.GetValue(_force))
             throw new UsageException(
                 $"Node {options.Id} cannot hold its shards: {lack}. Nothing was written. Restore onto more nodes or "

@@ -15,7 +15,7 @@ internal sealed partial class ClassHealth
 
     private readonly Replica<KvResult> _replica;
     private readonly KvStateMachine _machine;
-    private readonly ClassRoom _room;
+    private readonly ClassMemory _room;
     private readonly TimeProvider _time;
     private readonly IHostedClass _class;
     private readonly ILogger _log;
@@ -28,7 +28,7 @@ internal sealed partial class ClassHealth
     private (int Version, bool Differs, string? SnapshotProblem, long MemoryBytes, bool IsShort) _logged;
 
     public ClassHealth(
-        KvOptions options, Replica<KvResult> replica, KvStateMachine machine, ClassRoom room, TimeProvider time,
+        KvOptions options, Replica<KvResult> replica, KvStateMachine machine, ClassMemory room, TimeProvider time,
         ILogger log)
     {
         _replica = replica;

@@ -19,7 +19,7 @@ internal sealed class ClassServer : IDisposable
     private readonly KvStateMachine _machine;
     private readonly TimeProvider _time;
     private readonly IHostedClass _class;
-    private readonly ClassRoom? _room;
+    private readonly ClassMemory? _room;
     private readonly ClassTrust _trust;
     private readonly ClassQueries _queries;
     private readonly ObsoleteEntries _obsolete;
@@ -28,7 +28,7 @@ internal sealed class ClassServer : IDisposable
     public ClassServer(
         KvOptions options, Replica<KvResult> replica, KvStateMachine machine, NodePlatform platform, ReadGate reads,
         Referral referral, LiveSettings settings, MemberChannels channels, KvProposer proposer,
-        LeaderMaintenance maintenance, ClassRoom room)
+        LeaderMaintenance maintenance, ClassMemory room)
     {
         // A class without a version has no limit of memory.
         _room = options.Class!.Newest.Number > 0 ? room : null;

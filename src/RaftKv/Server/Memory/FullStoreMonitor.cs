@@ -11,7 +11,7 @@ internal sealed class FullStoreMonitor : IDisposable
 {
     private readonly KvStateMachine _machine;
     private readonly NodeHealth _health;
-    private readonly NodeSpace _space;
+    private readonly DiskManager _space;
     private readonly DiskGuard _disks;
 
     // Earlier refusals say nothing: the restart may have brought a larger quota.
@@ -20,7 +20,7 @@ internal sealed class FullStoreMonitor : IDisposable
     private bool _areDisksFull;
     private long _repeatedWrites;
 
-    public FullStoreMonitor(KvStateMachine machine, Raft raft, NodeHealth health, NodeSpace space, DiskGuard disks)
+    public FullStoreMonitor(KvStateMachine machine, Raft raft, NodeHealth health, DiskManager space, DiskGuard disks)
     {
         _machine = machine;
         _health = health;

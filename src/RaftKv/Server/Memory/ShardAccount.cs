@@ -13,7 +13,7 @@ internal readonly record struct ShardFigures(
 
 /// <summary>The node that is the first to stop a shard.</summary>
 /// <param name="Id">The node.</param>
-/// <param name="Fullness">See <see cref="NodeRoom.FullnessWith"/>.</param>
+/// <param name="Fullness">See <see cref="NodeCapacity.FullnessWith"/>.</param>
 /// <param name="IsLimitedByHeap">Whether it reaches the limit of its heap before its quota.</param>
 /// <param name="Text">Names the node, that limit and the way out.</param>
 internal sealed record FullestNode(int Id, double Fullness, bool IsLimitedByHeap, string Text)
@@ -97,7 +97,7 @@ internal sealed class ShardAccount(ShardLoads loads, int number)
     }
 
     /// <summary>How much the shard may grow until one of its nodes is full.</summary>
-    /// <param name="holdsTwoStates">See <see cref="NodeRoom.HoldsTwoStates"/>.</param>
+    /// <param name="holdsTwoStates">See <see cref="NodeCapacity.HoldsTwoStates"/>.</param>
     public StoreSize Free(bool holdsTwoStates)
     {
         var free = new StoreSize(long.MaxValue, long.MaxValue);
@@ -110,7 +110,7 @@ internal sealed class ShardAccount(ShardLoads loads, int number)
     /// Whether this node has spent its part of what is free on some node of the shard. Any node may lead shards there,
     /// so each gets an equal part until the others have heard of it. They are told from half of that part on.
     /// </summary>
-    /// <param name="holdsTwoStates">See <see cref="NodeRoom.HoldsTwoStates"/>.</param>
+    /// <param name="holdsTwoStates">See <see cref="NodeCapacity.HoldsTwoStates"/>.</param>
     public bool MustWait(bool holdsTwoStates)
     {
         if (!HasSpent(parts: 2 * loads.Nodes.Count, holdsTwoStates))
@@ -121,7 +121,7 @@ internal sealed class ShardAccount(ShardLoads loads, int number)
 
     /// <summary>Describes the fullest node of the shard, and the way out.</summary>
     /// <param name="cost">A write that the shard is to take.</param>
-    /// <param name="holdsTwoStates">See <see cref="NodeRoom.HoldsTwoStates"/>.</param>
+    /// <param name="holdsTwoStates">See <see cref="NodeCapacity.HoldsTwoStates"/>.</param>
     /// <returns><see langword="null"/> if no node is known to have a limit.</returns>
     public FullestNode? DescribeFullest(StoreSize cost, bool holdsTwoStates)
     {
@@ -139,7 +139,7 @@ internal sealed class ShardAccount(ShardLoads loads, int number)
         return new FullestNode(fullest.Id, room.FullnessWith(load), isLimitedByHeap, text);
     }
 
-    private static NodeRoom RoomOf(NodeLoad node, bool holdsTwoStates) =>
+    private static NodeCapacity RoomOf(NodeLoad node, bool holdsTwoStates) =>
         node.Room.GetValueOrDefault() with { HoldsTwoStates = holdsTwoStates };
 
     private bool HasSpent(int parts, bool holdsTwoStates)

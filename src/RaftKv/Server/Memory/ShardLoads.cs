@@ -56,7 +56,7 @@ internal sealed class NodeLoad(int id)
     public int Id => id;
 
     /// <summary>Its limits; <see langword="null"/>: they are unknown, and restrict nothing.</summary>
-    public NodeRoom? Room { get; private set; }
+    public NodeCapacity? Room { get; private set; }
 
     /// <summary>Whether the node itself has reported its limits to this process.</summary>
     public bool IsFirstHand { get; private set; }
@@ -68,7 +68,7 @@ internal sealed class NodeLoad(int id)
     public StoreSize Unannounced { get; set; }
 
     /// <summary>Takes the limits that the node itself has reported.</summary>
-    public void TakeOwnLimits(NodeRoom room)
+    public void TakeOwnLimits(NodeCapacity room)
     {
         Room = room;
         IsFirstHand = _hasWitness = true;
@@ -77,7 +77,7 @@ internal sealed class NodeLoad(int id)
     /// <summary>Takes limits from another node or the controller, unless the known ones are more reliable.</summary>
     /// <param name="room">The limits.</param>
     /// <param name="isFirstHand">Whether the sender has them from the node itself. Others may be outdated.</param>
-    public void TakeRelayedLimits(NodeRoom room, bool isFirstHand)
+    public void TakeRelayedLimits(NodeCapacity room, bool isFirstHand)
     {
         // Two peers may have heard different limits. The first one counts, so that the figure does not alternate.
         if (Room is not null && (_hasWitness || !isFirstHand))

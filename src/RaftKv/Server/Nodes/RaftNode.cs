@@ -86,7 +86,8 @@ public sealed class RaftNode : IDisposable
         _outages = new OutageWarnings(platform, Links);
         Heap = new HeapMonitor(this);
         Register(ServiceId.FullHeap, Heap);
-        Space = new NodeSpace(options.Id, _groups, options.NodeOf, Files.Account, Links, platform, options.NodesReturn);
+        Space = new DiskManager(
+            options.Id, _groups, options.NodeOf, Files.Account, Links, platform, options.NodesReturn);
         Register(ServiceId.Reports, Space);
         FailedSuccessors = new FailedSuccessors(options.NodeOf);
         Audit = new AuditLog(platform);
@@ -168,7 +169,7 @@ public sealed class RaftNode : IDisposable
 
     internal HeapMonitor Heap { get; }
 
-    internal NodeSpace Space { get; }
+    internal DiskManager Space { get; }
 
     internal FailedSuccessors FailedSuccessors { get; }
 

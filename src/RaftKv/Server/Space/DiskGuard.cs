@@ -8,7 +8,7 @@ namespace RaftKv.Server;
 /// Tells the leader of a store whether the voters' disks let it grow. Before it refuses a write, it gives up history,
 /// if that makes room and the clients do not compact it themselves.
 /// </summary>
-internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, NodeSpace space)
+internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, DiskManager space)
 {
     /// <summary>Each step leaves this part of the history, because a step costs the writers a wait.</summary>
     private const int KeptPartOfHistory = 4;

@@ -185,12 +185,12 @@ internal sealed partial class DiskMonitor(
         if (Problem is { } problem)
             LogProblem(log, self.Name, problem);
         else
-            LogRoom(log, self.Name);
+            ProposalWindow(log, self.Name);
     }
 
     [LoggerMessage(LogLevel.Warning, "{Node}: {Problem}", EventName = "DiskShort")]
     private static partial void LogProblem(ILogger logger, string node, string problem);
 
     [LoggerMessage(LogLevel.Information, "{Node}: its disk has room again", EventName = "DiskHasRoom")]
-    private static partial void LogRoom(ILogger logger, string node);
+    private static partial void ProposalWindow(ILogger logger, string node);
 }

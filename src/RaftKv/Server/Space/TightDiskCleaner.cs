@@ -15,7 +15,7 @@ namespace RaftKv.Server;
 /// <param name="compactSoon">Lets the leader apply that limit.</param>
 /// <param name="forgetDeletedValues">Forgets those values, in slices.</param>
 internal sealed class TightDiskCleaner(
-    IReplica replica, KvStateMachine machine, NodeSpace space, DiskGuard guard, Action compactSoon,
+    IReplica replica, KvStateMachine machine, DiskManager space, DiskGuard guard, Action compactSoon,
     Func<CancellationToken, Task> forgetDeletedValues) : IDisposable
 {
     private readonly BackgroundJob _forgetting = new(replica.Background);

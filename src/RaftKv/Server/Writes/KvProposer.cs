@@ -14,9 +14,9 @@ namespace RaftKv.Server;
 /// over until the command is applied.
 /// </remarks>
 internal sealed class KvProposer(
-    Replica<KvResult> replica, KvStateMachine machine, ApplyLagMonitor lag, CommandStamper stamper, LogRoom room,
+    Replica<KvResult> replica, KvStateMachine machine, ApplyLagMonitor lag, CommandStamper stamper, ProposalWindow room,
     WriteAdmission admission, MemoryWarnings warnings, LiveSettings settings, RefusalCounts refusals, Referral referral,
-    UpgradeGates upgrades, ClassRoom? classRoom)
+    UpgradeGates upgrades, ClassMemory? classMemory)
 {
     private readonly BackgroundJob _noSpaceAlarm = new(replica.Background);
 
@@ -82,7 +82,7 @@ internal sealed class KvProposer(
             throw new InvariantViolationException(
                 "every command has a result", $"{write.Command!.Operation} was applied without one");
         var result = admission.Explain(write, outcome.Result);
-        result = classRoom?.Explain(result) ?? result;
+        result = classMemory?.Explain(result) ?? result;
         warnings.WarnIfRefused(result);
         return new KvReply(result);
     }

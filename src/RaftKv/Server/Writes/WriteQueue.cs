@@ -7,7 +7,7 @@ using RaftKv.Scheduling;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Holds writes before the log while <see cref="LogRoom"/> has no room for them. In the log, nothing could pass them,
+/// Holds writes before the log while the <see cref="ProposalWindow"/> is full. In the log, nothing could pass them,
 /// and they could not be dropped when their callers have gone.
 /// </summary>
 internal sealed class WriteQueue
@@ -25,7 +25,7 @@ internal sealed class WriteQueue
     private readonly RaftNode _node;
     private readonly Replica<KvResult> _replica;
     private readonly LinkWindow _window;
-    private readonly LogRoom _room;
+    private readonly ProposalWindow _room;
     private readonly Func<IClientAccess?> _access;
     private readonly BacklogWarnings _warnings;
     private readonly Lane[] _lanes;
@@ -34,7 +34,7 @@ internal sealed class WriteQueue
     private bool _isServing;
 
     public WriteQueue(
-        RaftNode node, Replica<KvResult> replica, LinkWindow window, LogRoom room, Func<IClientAccess?> access)
+        RaftNode node, Replica<KvResult> replica, LinkWindow window, ProposalWindow room, Func<IClientAccess?> access)
     {
         _node = node;
         _replica = replica;

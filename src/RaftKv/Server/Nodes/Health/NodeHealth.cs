@@ -103,7 +103,7 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Whether a group of this node has other members.</summary>
     public bool HasPeers => Rafts.Any(raft => raft.Configuration.Members.Any(member => member.Id != raft.Id));
 
-    private NodeSpace Space => _node.Space;
+    private DiskManager Space => _node.Space;
 
     private string? DiskFault => Space.Own.FaultOf(Needs);
 

@@ -46,7 +46,7 @@ internal sealed partial class MachineDiskWait(Func<bool> machineWaits, MachineCa
     private static partial void LogFull(ILogger logger);
 
     [LoggerMessage(LogLevel.Information, "the state machine has disk space again", EventName = "MachineDiskHasRoom")]
-    private static partial void LogRoom(ILogger logger);
+    private static partial void ProposalWindow(ILogger logger);
 
     private void Poll()
     {
@@ -63,7 +63,7 @@ internal sealed partial class MachineDiskWait(Func<bool> machineWaits, MachineCa
         else if (IsWaiting)
         {
             _waiting = new();
-            LogRoom(_log);
+            ProposalWindow(_log);
         }
     }
 }

@@ -15,7 +15,7 @@ namespace RaftKv.Server;
 /// is held back, and a steady one goes on. That size comes from the first survey that has seen all commands from before
 /// the shortage. An earlier figure may be far too low, after a replay or a burst.
 /// </remarks>
-internal sealed partial class ClassRoom(
+internal sealed partial class ClassMemory(
     IReplica replica, KvStateMachine machine, MemoryGuard memory, MemoryAccount account, HeapMonitor heap,
     NodePlatform platform)
 {

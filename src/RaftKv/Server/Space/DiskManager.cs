@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 /// The owner of all decisions about a node's disk space. In each round, it measures the disk, lets the replicas, the
 /// leaders and the stores act on the result, and tells the other nodes. The README beside this file has the rules.
 /// </summary>
-internal sealed class NodeSpace : IRpcService, IDisposable
+internal sealed class DiskManager : IRpcService, IDisposable
 {
     private readonly NodeId _self;
     private readonly IReadOnlyDictionary<GroupId, IReplica> _groups;
@@ -35,7 +35,7 @@ internal sealed class NodeSpace : IRpcService, IDisposable
     /// <param name="links">Its links to other nodes.</param>
     /// <param name="platform">Its clock and its log.</param>
     /// <param name="hasShards">Whether it belongs to a store with shards.</param>
-    public NodeSpace(
+    public DiskManager(
         NodeId self, IReadOnlyDictionary<GroupId, IReplica> groups, Func<NodeId, NodeId> nodeOf, DiskAccount account,
         IDiskLinks links, NodePlatform platform, bool hasShards)
     {

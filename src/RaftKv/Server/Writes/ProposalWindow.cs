@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 
 /// <summary>Counts the proposals in progress, and says whether the leader's log has room for another one.</summary>
 /// <remarks>Each lane may fill the window by itself. So the lanes share a link evenly, and none starves.</remarks>
-internal sealed class LogRoom(Replica<KvResult> replica, LinkWindow window)
+internal sealed class ProposalWindow(Replica<KvResult> replica, LinkWindow window)
 {
     /// <summary>While one long entry is flushed and acknowledged, a second one keeps the link busy.</summary>
     private const int LeastEntries = 2;

@@ -7,7 +7,7 @@ using Xunit;
 namespace RaftKv.Scenarios.Sharding;
 
 /// <summary>The shards of a node stay within its memory and its quota.</summary>
-public sealed class NodeRoomTests
+public sealed class NodeCapacityTests
 {
     private const int Heap = 300_000;
 

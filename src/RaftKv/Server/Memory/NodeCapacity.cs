@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 /// </summary>
 /// <param name="QuotaBytes">The node's quota; 0: none.</param>
 /// <param name="HeapBytes">The limit of its heap; 0: none.</param>
-internal readonly record struct NodeRoom(long QuotaBytes, long HeapBytes)
+internal readonly record struct NodeCapacity(long QuotaBytes, long HeapBytes)
 {
     /// <summary>Whether the node needs memory for two states while it restores a snapshot.</summary>
     public bool HoldsTwoStates { get; init; }
@@ -28,7 +28,7 @@ internal readonly record struct NodeRoom(long QuotaBytes, long HeapBytes)
     private MemoryPolicy Policy => new(HeapBytes);
 
     /// <summary>The limits of a node with these options.</summary>
-    public static NodeRoom Of(KvOptions node) => new(node.Limits.MaxStoreBytes, node.Memory?.LimitBytes ?? 0);
+    public static NodeCapacity Of(KvOptions node) => new(node.Limits.MaxStoreBytes, node.Memory?.LimitBytes ?? 0);
 
     /// <summary>How much a load may still grow. A figure is negative if the load exceeds that limit.</summary>
     public StoreSize FreeWith(StoreSize load) => FullSize.Minus(load);
