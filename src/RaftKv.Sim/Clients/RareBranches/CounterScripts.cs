@@ -4,7 +4,6 @@ using RaftKv.Sim.Checks;
 using RaftKv.Sim.Cluster;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
-using RaftKv.Wire;
 
 namespace RaftKv.Sim.Clients;
 
