@@ -59,21 +59,21 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
 
     /// <exception cref="CryptographicException">A text has no valid certificate or key.</exception>
     /// <exception cref="ArgumentException">The texts do not fit together; the message says why.</exception>
-    public static Certificates Parse(TlsOptions options, string[] texts, bool isNode)
+    public static Certificates Parse(TlsOptions options, TlsTexts texts, bool isNode)
     {
         var anchors = new TrustAnchors(
-            Authorities(options.CaFile, texts[0]), Authorities(options.ClientCaFile, texts[3]));
+            Authorities(options.CaFile, texts.Ca), Authorities(options.ClientCaFile, texts.ClientCa));
         if (anchors.Shared is { } shared)
             throw new ArgumentException(
                 $"{options.CaFile} and {options.ClientCaFile} have the same CA ({shared.Subject}), so every client "
                 + "could act as a member of the cluster. Nodes and clients need CAs of their own. If these have a "
                 + "common root, leave the root out of the files."
                 + (options.DialCertFile.Length > 0 ? " Or name the members with --peer-cert-allowed-cn." : ""));
-        if (texts[1].Length == 0)
+        if (texts.Cert.Length == 0)
             return new Certificates(null, anchors) { Options = options };
-        var (own, sent) = (ParseOwn(options, texts[1], texts[2]), new X509Certificate2Collection());
-        sent.ImportFromPem(texts[1]);
-        var certificates = new Certificates(ContextOf(own, sent), anchors) { Options = options, DialText = texts[1] };
+        var (own, sent) = (ParseOwn(options, texts.Cert, texts.Key), new X509Certificate2Collection());
+        sent.ImportFromPem(texts.Cert);
+        var certificates = new Certificates(ContextOf(own, sent), anchors) { Options = options, DialText = texts.Cert };
         return isNode ? certificates.CheckNode(options, own, sent).WithDialing(texts) : certificates;
     }
 
@@ -91,12 +91,12 @@ internal sealed record Certificates(SslStreamCertificateContext? Own, TrustAncho
     private static CertificateExpiry EndOf(string file, X509Certificate2 certificate) =>
         new(file, certificate.NotAfter) { From = certificate.NotBefore };
 
-    private Certificates WithDialing(string[] texts)
+    private Certificates WithDialing(TlsTexts texts)
     {
         if (Options.DialCertFile.Length == 0)
             return this;
         var files = Options with { CertFile = Options.DialCertFile, KeyFile = Options.DialKeyFile, DialCertFile = "" };
-        var dialing = Parse(files, [texts[0], texts[4], texts[5], texts[3]], isNode: true);
+        var dialing = Parse(files, texts with { Cert = texts.DialCert, Key = texts.DialKey }, isNode: true);
         if (dialing.Own is null)
             throw new ArgumentException($"{files.CertFile} is empty.");
         return this with { ForDialing = dialing, Ends = [.. Ends, .. dialing.Ends], DialText = dialing.DialText };

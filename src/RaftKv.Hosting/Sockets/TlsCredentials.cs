@@ -11,9 +11,6 @@ namespace RaftKv.Hosting.Sockets;
 /// </summary>
 internal sealed partial class TlsCredentials
 {
-    /// <summary>The places of <see cref="ReadFiles"/>.</summary>
-    private const int CaFile = 0, ClientCaFile = 3;
-
     /// <summary>For so long, the files are not judged again, and a check of a connection does not read them.</summary>
     private static readonly TimeSpan _fresh = TimeSpan.FromSeconds(2);
 
@@ -21,10 +18,10 @@ internal sealed partial class TlsCredentials
     private readonly TlsOptions _options;
     private readonly ILogger _logger;
     private readonly bool _isNode;
-    private string[] _texts;
+    private TlsTexts _texts;
     private volatile Certificates _certificates;
     private string? _problem;
-    private (string[] Texts, long At)? _refused;
+    private (TlsTexts Texts, long At)? _refused;
     private long _readAt;
 
     // When the CA files were last seen to change.
@@ -41,7 +38,7 @@ internal sealed partial class TlsCredentials
         (_options, _logger, _isNode) = (options, logger, isNode);
         try
         {
-            _texts = ReadFiles();
+            _texts = TlsTexts.Read(options);
             _certificates = Certificates.Parse(options, _texts, isNode);
         }
         catch (Exception exception) when (IsFailure(exception))
@@ -101,7 +98,7 @@ internal sealed partial class TlsCredentials
             Volatile.Write(ref _readAt, Stopwatch.GetTimestamp());
             try
             {
-                Reload(ReadFiles());
+                Reload(TlsTexts.Read(_options));
             }
             catch (Exception exception) when (IsFailure(exception))
             {
@@ -119,12 +116,12 @@ internal sealed partial class TlsCredentials
     public static bool IsFailure(Exception exception) =>
         exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
 
-    private void Reload(string[] texts)
+    private void Reload(TlsTexts texts)
     {
-        if (_authorities != (texts[CaFile], texts[ClientCaFile]))
+        if (_authorities != texts.Authorities)
             Volatile.Write(ref _authoritiesChangedAt, Stopwatch.GetTimestamp());
-        _authorities = (texts[CaFile], texts[ClientCaFile]);
-        if (_refused is var (same, at) && texts.SequenceEqual(same) && Stopwatch.GetElapsedTime(at) < _fresh)
+        _authorities = texts.Authorities;
+        if (_refused is var (same, at) && texts == same && Stopwatch.GetElapsedTime(at) < _fresh)
             return;
         try
         {
@@ -135,17 +132,17 @@ internal sealed partial class TlsCredentials
         {
             _refused = (texts, Stopwatch.GetTimestamp());
             // A mistake in another file must not keep a removed authority in force.
-            if (_isNode && !TryUse(texts, CaFile, ClientCaFile))
-                TryUse(texts, ClientCaFile);
+            if (_isNode && !TryUse(_texts with { Ca = texts.Ca, ClientCa = texts.ClientCa }))
+                TryUse(_texts with { ClientCa = texts.ClientCa });
             throw;
         }
     }
 
-    private bool TryUse(string[] texts, params int[] places)
+    private bool TryUse(TlsTexts texts)
     {
         try
         {
-            Use([.. _texts.Select((text, place) => places.Contains(place) ? texts[place] : text)]);
+            Use(texts);
             return true;
         }
         catch (Exception exception) when (IsFailure(exception))
@@ -154,27 +151,19 @@ internal sealed partial class TlsCredentials
         }
     }
 
-    private void Use(string[] texts)
+    private void Use(TlsTexts texts)
     {
-        if (texts.SequenceEqual(_texts))
+        if (texts == _texts)
             return;
         var next = Certificates.Parse(_options, texts, _isNode);
         if (_isNode && CertificateFit.WhyWorse(_certificates, next, Hosts, IsForMembers) is { } harm)
             throw new IOException(harm);
         // The authorities in force may change later than their files.
-        if ((texts[CaFile], texts[ClientCaFile]) != (_texts[CaFile], _texts[ClientCaFile]))
+        if (texts.Authorities != _texts.Authorities)
             Volatile.Write(ref _authoritiesChangedAt, Stopwatch.GetTimestamp());
         (_certificates, _texts) = (next, texts);
         LogReloaded(_logger, _options.CertFile, next.ValidUntil);
     }
-
-    private string[] ReadFiles() =>
-    [
-        Read(_options.CaFile), Read(_options.CertFile), Read(_options.KeyFile), Read(_options.ClientCaFile),
-        Read(_options.DialCertFile), Read(_options.DialKeyFile),
-    ];
-
-    private static string Read(string file) => file.Length == 0 ? "" : File.ReadAllText(file);
 
     [LoggerMessage(Level = LogLevel.Information, Message = "Uses the new certificate of {File}, valid until {Expiry}")]
     private static partial void LogReloaded(ILogger logger, string file, string expiry);

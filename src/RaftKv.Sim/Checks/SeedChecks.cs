@@ -203,7 +203,7 @@ internal static class SeedChecks
 
     public static SeedCheck Protocol { get; } = new(
         "the protocol", "PortTap.cs",
-        "A node answers each request once, and welcomes no stranger")
+        "A node answers each request once, and welcomes no node of another cluster")
     {
         DrawnBy = _inspected,
     };

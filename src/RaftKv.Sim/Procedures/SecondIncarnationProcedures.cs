@@ -82,12 +82,12 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
     private void RequireOneLife()
     {
         site.Settle();
-        site.Insist("the agreement on a life", () =>
+        site.Insist("the agreement on an incarnation", () =>
         {
             ulong[] lives =
                 [.. site.Cluster.Nodes.Where(KnownCluster.IsVoter).Select(node => node.Server!.Node.Incarnation)];
             Promise.Identity.Require(
-                lives.Where(life => life != 0).Distinct().Count() <= 1, $"{site.Cluster} has several lives");
+                lives.Where(life => life != 0).Distinct().Count() <= 1, $"{site.Cluster} has several incarnations");
             return lives.Length < 2 || !lives.Contains(0UL);
         });
     }
@@ -131,7 +131,7 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
     private void Write(Machine[] nodes, string value, int count)
     {
         string[] endpoints = [.. nodes.Select(node => node.Address)];
-        site.Insist($"the writes of the {value} life", () => site.Ask(PutAllAsync, endpoints: endpoints) is null);
+        site.Insist($"the {value} writes", () => site.Ask(PutAllAsync, endpoints: endpoints) is null);
 
         async Task PutAllAsync(Clerk clerk)
         {
@@ -157,14 +157,14 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
         {
             var name = $"group {server.Group.Value} on {absent.Address}";
             Promise.Identity.Require(
-                mayJoin || server.Replica.Raft.Leader == NodeId.None, $"{name} follows the leader of the second life");
+                mayJoin || server.Replica.Raft.Leader == NodeId.None, $"{name} follows the second incarnation");
             var value = server.StateMachine.Read($"{Key}0") is { } bytes ? Encoding.UTF8.GetString(bytes.Span) : null;
             Promise.Identity.Require(
                 value is null || value == (isOfSecondLife ? "second" : "first"),
-                $"{name} has a write of the {value} life, and belongs to the other one");
+                $"{name} has a write of the {value} incarnation, and belongs to the other one");
             var peers = others.SelectMany(KnownCluster.ServersOf).Where(peer => peer.Group == server.Group);
             Promise.Identity.Require(
-                !isOfSecondLife || peers.All(peer => HaveOneState(peer, server)), $"{name} mixes two lives");
+                !isOfSecondLife || peers.All(peer => HaveOneState(peer, server)), $"{name} mixes two incarnations");
         }
 
         if (!isOfSecondLife)

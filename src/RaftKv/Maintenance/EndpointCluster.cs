@@ -41,8 +41,8 @@ internal static class EndpointCluster
     public static string Remedy(IReadOnlyList<ServerAnswer> answers) =>
         Conflict(answers, status => status.Configuration.Founding) is not null
             ? "Correct the addresses, or stop the nodes of the other cluster."
-            : "The cluster was created twice, or restored twice from one file, and each life has its own writes. "
-                + "Decide which life to keep, and replace the nodes of the other one.";
+            : "The cluster was created twice, or restored twice from one file, and each has its own writes. "
+                + "Decide which incarnation to keep, and replace the nodes of the other one.";
 
     private static string? Conflict(IReadOnlyList<ServerAnswer> answers, Func<ServerStatus, ulong> identityOf)
     {

@@ -99,8 +99,8 @@ internal sealed record RpcIdentity(string ClusterId, NodeId Node, string Address
 
     /// <summary>Why two nodes of different incarnations refuse each other.</summary>
     public static string OtherIncarnation(NodeId node) =>
-        $"{node} belongs to another life of this cluster: the cluster was created twice, or restored twice from one "
-        + "file. Both have their own writes. Decide which life to keep, and replace the nodes of the other one";
+        $"{node} belongs to another incarnation of this cluster: the cluster was created twice, or restored twice from "
+        + "one file. Both have their own writes. Decide which to keep, and replace the nodes of the other one";
 
     /// <summary>Whether a dialler belongs to another incarnation of the cluster than this side.</summary>
     public bool HasOtherIncarnation(Hello hello) =>

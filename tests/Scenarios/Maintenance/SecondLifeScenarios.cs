@@ -13,7 +13,7 @@ namespace RaftKv.Scenarios.Maintenance;
 /// <summary>A cluster that begins twice from equal inputs, so that both lives have the same fingerprint.</summary>
 public sealed class SecondLifeScenarios
 {
-    private const string OtherIncarnation = "another life of this cluster";
+    private const string OtherIncarnation = "another incarnation of this cluster";
 
     [Theory]
     [InlineData(0)]
@@ -224,7 +224,7 @@ public sealed class SecondLifeScenarios
         Stop(nodes);
 
         var refusal = Assert.Throws<IOException>(() => lab.Recover(nodes[0], 0, nodes[2]));
-        Assert.Contains("another life", refusal.Message);
+        Assert.Contains("another incarnation", refusal.Message);
         lab.Recover(nodes[0], 0);
         Assert.Equal(0UL, nodes[0].Server!.Node.Incarnation);
     });

@@ -14,7 +14,7 @@ internal sealed record Promise(string Name, string Explanation)
 
     public static readonly Promise Keep = new(
         "only old backups are deleted",
-        "`--keep` deletes the oldest backups of the same cluster, life and group, and no other file.");
+        "`--keep` deletes the oldest backups of the same cluster, incarnation and group, and no other file.");
 
     public static readonly Promise Restore = new(
         "a restored store equals its source",

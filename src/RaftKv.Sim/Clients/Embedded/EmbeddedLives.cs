@@ -27,7 +27,7 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
 
         if (cluster.Groups[0] != GroupId.First)
             return;
-        cluster.Insist("the agreement on a life", () =>
+        cluster.Insist("the agreement on an incarnation", () =>
             cluster.Programs.Select(program => program.Node!.Incarnation).Distinct().ToArray() is [not 0]);
     }
 
@@ -52,7 +52,7 @@ internal sealed class EmbeddedLives(EmbeddedCluster cluster, IDecisions choose)
         {
             var (isAnswered, value) = cluster.Run(absent.Host, _ => absent.ReadAsync(group, Key));
             Promise.Identity.Require(
-                !isAnswered, $"{absent.Host} follows the second life in {group}, and a read there gives {value}");
+                !isAnswered, $"{absent.Host} follows the second incarnation in {group}, and a read gives {value}");
         }
     }
 

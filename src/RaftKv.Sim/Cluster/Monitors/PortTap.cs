@@ -70,7 +70,7 @@ internal sealed class PortTap(SimWorld world, Machine machine, string remote) : 
             Fail($"refuses a client of its own cluster: {refusal}");
         if (hello.ClusterId != node.Options.ClusterId
             && refusal?.Contains($"'{node.Options.ClusterId}'", StringComparison.Ordinal) == true)
-            Fail($"tells a stranger the name of its cluster: {refusal}");
+            Fail($"tells a node of another cluster the name of its cluster: {refusal}");
     }
 
     private static bool AsksForFounding(Hello hello) => hello.From == NodeId.None && hello.Founding == 0;

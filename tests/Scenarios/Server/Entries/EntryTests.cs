@@ -46,7 +46,7 @@ public sealed class EntryTests
 
         Assert.Equal(ReadStatus.NoLeader, (await lab[3].ReadAsync()).Status);
         var refused = (await lab.StatusAsync(3)).Refused;
-        Assert.Contains(refused, server => server.Reason.Contains("another life", StringComparison.Ordinal));
+        Assert.Contains(refused, server => server.Reason.Contains("another incarnation", StringComparison.Ordinal));
     });
 
     [Theory]

@@ -260,7 +260,7 @@ internal sealed partial class ClusterIncarnation
 
     [LoggerMessage(
         13, LogLevel.Error,
-        "this node ignores {Group}, because the first group has not told it to which life of the cluster it belongs. "
+        "this node ignores {Group}, because the first group has not told it the incarnation of the cluster. "
         + "If the node was removed from the first group, replace it with an empty node under a new id. Otherwise let "
         + "that group's leader reach it",
         EventName = "LifeUnknown")]

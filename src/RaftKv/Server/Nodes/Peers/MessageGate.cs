@@ -26,7 +26,7 @@ internal sealed class MessageGate(
         var verdict = incarnation.Judge(group, message, stamp);
         if (verdict != IncarnationVerdict.Pass)
         {
-            replica?.Raft.NoteRefused(message, "the sender may belong to another life of the cluster");
+            replica?.Raft.NoteRefused(message, "the sender may belong to another incarnation of the cluster");
             return verdict == IncarnationVerdict.Refuse ? RpcIdentity.OtherIncarnation(sender.From) : null;
         }
 
