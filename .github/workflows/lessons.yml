@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-dotnet@v6
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet run --project src/RaftKv.Sim -- lessons artifacts/lessons
       - uses: actions/upload-pages-artifact@v5
         with:

@@ -46,7 +46,7 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-dotnet@v6
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: ${{ matrix.run }}
       - if: always()
         uses: actions/upload-artifact@v7

@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-dotnet@v6
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       # Each run has its own million seeds. All shards of a run have the same run_id.
       - run: |
           dotnet run -c Release --project src/RaftKv.Sim -- sweep --seeds ${{ github.run_id }}000000.. \
@@ -39,7 +39,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-dotnet@v6
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: actions/download-artifact@v8
         with:
           merge-multiple: true
@@ -51,7 +51,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-dotnet@v6
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet run -c Release --project tools/Torture -- soak --minutes 60
       - if: failure()
         uses: actions/upload-artifact@v7

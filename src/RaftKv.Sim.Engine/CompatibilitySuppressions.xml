@@ -5,7 +5,7 @@
     <DiagnosticId>CP0011</DiagnosticId>
     <Target>F:RaftKv.Sim.FaultKinds.All</Target>
     <Left>lib/net10.0/RaftKv.Sim.Engine.dll</Left>
-    <Right>lib/net10.0/RaftKv.Sim.Engine.dll</Right>
+    <Right>lib/net11.0/RaftKv.Sim.Engine.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
 </Suppressions>

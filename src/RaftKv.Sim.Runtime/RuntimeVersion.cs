@@ -1,7 +1,7 @@
 namespace RaftKv.Sim.Runtime;
 
 /// <summary>
-/// The hooks and native functions that only one major version of .NET has. <see cref="MethodHook"/> and
+/// The hooks and native functions that differ between major versions of .NET. <see cref="MethodHook"/> and
 /// <see cref="SystemCalls"/> list those that all versions have.
 /// </summary>
 /// <param name="Major">The version.</param>
@@ -19,25 +19,6 @@ internal sealed record RuntimeVersion(
     /// <summary>The versions that the simulator can run on, oldest first.</summary>
     public static IReadOnlyList<RuntimeVersion> All { get; } =
     [
-        new(
-            Major: 10,
-            CardBytes: 48,
-            Hooks:
-            [
-                new(Threading + "Monitor", "Enter_Slowpath", "Object", "MonitorEnter"),
-                new(Threading + "Monitor", "TryEnter_Slowpath", "Object", "MonitorTryEnter"),
-                new(Threading + "Monitor", "TryEnter_Slowpath", "Object Int32", "MonitorTryEnterFor"),
-                new(Threading + "Mutex", "CreateMutexCore", "Boolean String Boolean Int32& String&", "CreateMutex"),
-                new(Threading + "Mutex", "OpenMutexCore", "String Boolean Int32& String&", "OpenMutex"),
-            ],
-            Simulated: """
-                Dup GetFileSystemType CryptoNative_BioRead ThreadNative_Sleep
-                WaitHandle_WaitOneCore WaitHandle_WaitMultipleIgnoringSyncContext SetEvent ReleaseSemaphore ReleaseMutex
-                """,
-            Harmless: "TryGetUInt32OSThreadId",
-            Forbidden: "CryptoNative_EcKeyGenerateKey WaitHandle_SignalAndWait"),
-
-        // Monitors, wait handles and sleeping are managed code here.
         new(
             Major: 11,
             CardBytes: 56,

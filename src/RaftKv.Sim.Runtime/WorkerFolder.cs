@@ -10,7 +10,7 @@ namespace RaftKv.Sim.Runtime;
 /// </summary>
 internal sealed class WorkerFolder
 {
-    private const string Target = ".NETCoreApp,Version=v10.0";
+    private const string Target = ".NETCoreApp,Version=v11.0";
     private const string Web = "Microsoft.AspNetCore.App";
 
     private readonly Dictionary<string, JsonNode> _frameworks = [];

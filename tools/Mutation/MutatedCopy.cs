@@ -27,7 +27,7 @@ internal sealed partial class MutatedCopy(string directory)
     /// <summary>Starts this program, built together with the mutants.</summary>
     public Process Start(params string[] arguments)
     {
-        var folder = Path.Combine(directory, _host.Project, "bin/Release/net10.0");
+        var folder = Path.Combine(directory, _host.Project, "bin/Release/net11.0");
         // Both files must be the host's own: its dependencies leave out what its frameworks have.
         var process = Process.Start(new ProcessStartInfo("dotnet",
         [

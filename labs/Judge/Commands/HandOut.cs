@@ -13,7 +13,7 @@ internal static partial class HandOut
         # Write your own Raft
 
         In five labs, you write a Raft server and a key-value service on it, and a simulator grades them. You need
-        the .NET 10 SDK, and nothing else.
+        the .NET 11 SDK, and nothing else.
 
         ```sh
         cd labs
@@ -33,7 +33,7 @@ internal static partial class HandOut
         <Project>
           <PropertyGroup>
             <Configuration Condition="'$(Configuration)' == ''">Release</Configuration>
-            <TargetFramework>net10.0</TargetFramework>
+            <TargetFramework>net11.0</TargetFramework>
             <Nullable>enable</Nullable>
             <ImplicitUsings>enable</ImplicitUsings>
             <InvariantGlobalization>true</InvariantGlobalization>

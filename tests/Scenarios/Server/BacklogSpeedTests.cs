@@ -64,7 +64,7 @@ public sealed class BacklogSpeedTests
             var times = await Task.WhenAll(puts);
 
             Assert.InRange(times.Max().TotalMilliseconds, RoundTripMs, 4 * RoundTripMs);
-            Assert.InRange(times[^100..].Max().TotalMilliseconds, RoundTripMs, 1.2 * RoundTripMs);
+            Assert.InRange(times.TakeLast(100).Max().TotalMilliseconds, RoundTripMs, 1.2 * RoundTripMs);
 
             async Task<TimeSpan> TimePutAsync()
             {

@@ -68,7 +68,7 @@ public sealed class CommandLineTests
         var arguments = "sweep --seeds 1..1000000 --jobs 1 --time-limit 0.001 --json".Split(' ');
         Assert.Equal(ExitCode.Undecided, SimCommandLine.Run(arguments, output, TextWriter.Null));
         Assert.Contains("did not run within the time limit", output.ToString(), StringComparison.Ordinal);
-        var json = JsonDocument.Parse(output.ToString().TrimEnd().Split('\n')[^1]).RootElement;
+        var json = JsonElement.Parse(output.ToString().TrimEnd().Split('\n')[^1]);
         Assert.Equal("undecided", json.GetProperty("verdict").GetString());
         Assert.Equal(1_000_000, json.GetProperty("seeds").GetInt32() + json.GetProperty("unrun").GetInt32());
     }
@@ -126,7 +126,7 @@ public sealed class CommandLineTests
     {
         var (summary, listed) = (Sweep(), Sweep("--situations", "--json"));
 
-        var situations = JsonDocument.Parse(listed[^1]).RootElement.GetProperty("situations").EnumerateObject()
+        var situations = JsonElement.Parse(listed[^1]).GetProperty("situations").EnumerateObject()
             .Select(each => (Name: SweepReport.NameOf(each.Name), Seeds: each.Value.GetInt32())).ToList();
         var reached = $"Reached     {situations.Count(each => each.Seeds > 0)} of {situations.Count} rare situations";
         Assert.Equal($"{reached} (sweep --situations lists them)", summary[^3]);

@@ -117,7 +117,7 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
         var (status, text) = await Eventually.AnswerAsync(
             () => GetAsync(1, "status"), answer => answer.Text.Contains("\"leader\","));
         Assert.Equal(200, status);
-        var state = JsonDocument.Parse(text).RootElement;
+        var state = JsonElement.Parse(text);
         Assert.Equal("pages", state.GetProperty("cluster").GetString());
         Assert.Equal(Address(1), state.GetProperty("nodes")[0][1].GetString());
         Assert.Equal("leader", state.GetProperty("nodes")[0][2].GetString());

@@ -23,14 +23,14 @@ public sealed class AssemblyTests
             var builder = WebApplication.CreateBuilder();
             builder.Services.AddSingleton("a service");
             var version = typeof(IServiceCollection).Assembly.GetName().Version!;
-            return builder.Build().Services.GetService<string>() is not null && version.Major == 11 ? 0 : 1;
+            return builder.Build().Services.GetService<string>() is not null && version.Major == 12 ? 0 : 1;
             """);
         using var plain = new TemporaryDirectory();
         foreach (var file in Directory.GetFiles(Path.GetDirectoryName(newer.Assembly)!, "program.*"))
             File.Copy(file, plain.File(Path.GetFileName(file)));
         WriteWithVersion(
             typeof(Microsoft.Extensions.DependencyInjection.IServiceCollection).Assembly.Location,
-            Beside(newer, Abstractions), new Version(11, 0, 0, 0));
+            Beside(newer, Abstractions), new Version(12, 0, 0, 0));
 
         var options = new ProgramOptions
         {
@@ -57,7 +57,7 @@ public sealed class AssemblyTests
             typeof(Microsoft.Extensions.DependencyInjection.IServiceCollection).Assembly.Location,
             Beside(worker, Abstractions));
         File.WriteAllText(Path.ChangeExtension(worker.Assembly, ".runtimeconfig.json"), """
-            { "runtimeOptions": { "framework": { "name": "Microsoft.NETCore.App", "version": "10.0.0" } } }
+            { "runtimeOptions": { "framework": { "name": "Microsoft.NETCore.App", "version": "11.0.0" } } }
             """);
         WriteDependencies(worker, "program", Abstractions, "Microsoft.Extensions.Hosting");
         var options = new ProgramOptions { Program = worker.Assembly, Nodes = 1, Faults = FaultKinds.None };

@@ -211,7 +211,7 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
         using var program = Compile("await Task.Delay(Timeout.Infinite);");
         File.WriteAllText(
             Path.ChangeExtension(program.Assembly, ".runtimeconfig.json"),
-            """{ "runtimeOptions": { "framework": { "name": "Microsoft.NETCore.App", "version": "10.0.0" } } }""");
+            """{ "runtimeOptions": { "framework": { "name": "Microsoft.NETCore.App", "version": "11.0.0" } } }""");
         var options = new ProgramOptions { Program = program.Assembly, Faults = FaultKinds.None };
         Assert.Null(OrdinaryPrograms.Run(options, 1).Single().Violation);
     }
@@ -219,9 +219,10 @@ public sealed class ProgramTests(SharedWorkers workers) : IClassFixture<SharedWo
     [ProgramTheory]
     [InlineData("8.0.0")]
     [InlineData("9.0.0")]
+    [InlineData("10.0.0")]
     public void A_program_for_an_earlier_version_of_NET_runs(string version)
     {
-        using var program = Compile("return Environment.Version.Major == 10 ? 0 : 1;");
+        using var program = Compile("return Environment.Version.Major == 11 ? 0 : 1;");
         File.WriteAllText(Path.ChangeExtension(program.Assembly, ".runtimeconfig.json"), $$"""
             { "runtimeOptions": { "frameworks": [
                 { "name": "Microsoft.NETCore.App", "version": "{{version}}" },

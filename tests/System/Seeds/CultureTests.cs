@@ -81,7 +81,7 @@ public sealed class CultureTests
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         Assert.True(process.ExitCode == 0, errors.Result);
-        return JsonDocument.Parse(output.TrimEnd().Split('\n')[^1]).RootElement.GetProperty("hash").GetString();
+        return JsonElement.Parse(output.TrimEnd().Split('\n')[^1]).GetProperty("hash").GetString();
     }
 }
 

@@ -35,6 +35,6 @@ public sealed class ProcessDeterminismTests
         var output = process.StandardOutput.ReadToEnd();
         process.WaitForExit();
         Assert.Equal(0, process.ExitCode);
-        return JsonDocument.Parse(output.TrimEnd().Split('\n')[^1]).RootElement.GetProperty("hash").GetString()!;
+        return JsonElement.Parse(output.TrimEnd().Split('\n')[^1]).GetProperty("hash").GetString()!;
     }
 }

@@ -24,12 +24,6 @@ internal static class LockHooks
             Enter(target, -1);
     }
 
-    public static bool MonitorTryEnter(object target)
-    {
-        using (HookTable.Leave())
-            return Monitor.TryEnter(target);
-    }
-
     public static bool MonitorTryEnterFor(object target, int milliseconds)
     {
         using var outside = HookTable.Leave();

@@ -2,7 +2,7 @@ using System.Reflection;
 
 namespace RaftKv.Sim.Programs;
 
-/// <summary>Leads the managed wait handles of .NET 11 to <see cref="HandleWaits"/>.</summary>
+/// <summary>Leads the managed wait handles to <see cref="HandleWaits"/>.</summary>
 internal static class ManagedHandleHooks
 {
     private static HandleWaits.RealWait Wait => field ??= Original<HandleWaits.RealWait>("Wait");

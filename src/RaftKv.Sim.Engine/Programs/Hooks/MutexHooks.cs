@@ -9,9 +9,7 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 internal static unsafe class MutexHooks
 {
-    private const int AlreadyExists = 183;
     private const int NameNotFound = 1;
-    private const int FileNotFound = 2;
 
     public static object CreateNamedMutex(bool isOwned, object name, bool isOfUser, bool* isNew)
     {
@@ -28,29 +26,6 @@ internal static unsafe class MutexHooks
         var found = Find(name);
         Unsafe.AsRef<SafeWaitHandle?>(handle) = found?.Open();
         return found is null ? NameNotFound : 0;
-    }
-
-    /// <summary>The form of .NET 10, which also creates mutexes without a name.</summary>
-    public static object CreateMutex(bool isOwned, object? name, bool isOfUser, int* error, void* details)
-    {
-        using var outside = HookTable.Leave();
-        var isNew = true;
-        var handle = name is string { Length: > 0 }
-            ? CreateNamedMutex(isOwned, name, isOfUser, &isNew)
-            : new Mutex(isOwned).SafeWaitHandle;
-        Unsafe.AsRef<string?>(details) = null;
-        *error = isNew ? 0 : AlreadyExists;
-        return handle;
-    }
-
-    /// <summary>The form of .NET 10.</summary>
-    public static object OpenMutex(object name, bool isOfUser, int* error, void* details)
-    {
-        using var outside = HookTable.Leave();
-        var found = Find(name);
-        Unsafe.AsRef<string?>(details) = null;
-        *error = found is null ? FileNotFound : 0;
-        return found?.Open() ?? new SafeWaitHandle();
     }
 
     private static NamedMutex? Find(object name) =>

@@ -83,8 +83,6 @@ internal static class ThreadHooks
 
     public static int ThreadHashCode(object thread) => ThreadNumber(thread);
 
-    public static void ThreadNative_Sleep(int milliseconds) => ThreadSleep(milliseconds, isInterruptible: true);
-
     public static void ThreadSleep(int milliseconds, bool isInterruptible)
     {
         using var outside = HookTable.Leave();

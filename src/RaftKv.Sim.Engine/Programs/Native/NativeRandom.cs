@@ -19,8 +19,8 @@ internal sealed class NativeRandom(ulong seed)
     {
         if (!_streams.TryGetValue(bytes.Length, out var stream))
             stream = new SplitMix64(SplitMix64.Mix(seed + (ulong)bytes.Length));
-        foreach (ref var each in bytes)
-            each = (byte)stream.Next();
+        for (var i = 0; i < bytes.Length; i++)
+            bytes[i] = (byte)stream.Next();
         _streams[bytes.Length] = stream;
     }
 }

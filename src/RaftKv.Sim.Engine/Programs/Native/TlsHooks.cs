@@ -83,15 +83,6 @@ internal static unsafe class TlsHooks
         return SslWrite(connection, bytes, length, error);
     }
 
-    public static int CryptoNative_BioRead(nint stream, byte* bytes, int length)
-    {
-        var count = BioRead(stream, bytes, length);
-        using (HookTable.Leave())
-            Witness.Texts?.Encrypted(new ReadOnlySpan<byte>(bytes, Math.Max(0, count)));
-        return count;
-    }
-
-    /// <summary>.NET 11 encrypts in one step.</summary>
     public static int CryptoNative_SslEncrypt(
         nint connection, byte* bytes, int length, byte* records, int room, int* written, int* pending, int* error)
     {
@@ -139,9 +130,6 @@ internal static unsafe class TlsHooks
 
     [DllImport(Shim, EntryPoint = "CryptoNative_BioWrite")]
     private static extern int BioWrite(nint stream, byte* bytes, int length);
-
-    [DllImport(Shim, EntryPoint = "CryptoNative_BioRead")]
-    private static extern int BioRead(nint stream, byte* bytes, int length);
 
     [DllImport(Shim, EntryPoint = "CryptoNative_SslWrite")]
     private static extern int SslWrite(nint connection, byte* bytes, int length, int* error);

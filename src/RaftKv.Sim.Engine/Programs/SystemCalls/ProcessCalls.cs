@@ -82,9 +82,6 @@ internal static unsafe class ProcessCalls
             _readSourceInfo(frames, wantsFiles, exception);
     }
 
-    /// <summary>Gives the standard output and error numbers of their own.</summary>
-    public static nint Dup(nint descriptor) => descriptor;
-
     // Real signals do not reach a program. SignalHooks keeps its handlers for the simulated ones.
     public static int EnablePosixSignalHandling(int signal) => 1;
 

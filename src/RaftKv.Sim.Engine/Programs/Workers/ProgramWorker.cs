@@ -31,7 +31,7 @@ internal static class ProgramWorker
         typeof(ProcessCalls), typeof(LibraryCalls), typeof(VariableCalls), typeof(LoaderHooks),
         typeof(StaticFieldHooks), typeof(TlsHooks), typeof(SqliteHooks), typeof(AssertionHooks),
         typeof(MachineCalls), typeof(WatcherCalls), typeof(MutexHooks), typeof(IdentityHooks), typeof(SignalHooks),
-        typeof(NativeHandleHooks), typeof(ManagedHandleHooks), typeof(CollectorHooks),
+        typeof(ManagedHandleHooks), typeof(CollectorHooks),
     ];
 
     /// <summary>

@@ -5,6 +5,7 @@ using System.Globalization;
 namespace RaftKv.KeyValue;
 
 /// <summary>The id of a client with a session. The client gets it when the session opens.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct ClientId(ulong Value)
 {
     /// <inheritdoc/>

@@ -51,9 +51,13 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
     public bool? PermitsAdministration(string? client) =>
         Rules.Current is { } users ? !users.Enabled || Rules.AccessOf(client) is { IsAdministrator: true } : null;
 
-    Etcd.Protocol.User? IClientAccess.LastKnownUser(string name) => Rules.Current is null
-        ? own.Applied.Users.FirstOrDefault(user => user.Name == name)
-        : Rules.AccessOf(name)?.User;
+    (Etcd.Protocol.Password? Password, object? Hash, bool IsRoot) IClientAccess.LastKnownUser(string name)
+    {
+        var user = Rules.Current is null
+            ? own.Applied.Users.FirstOrDefault(each => each.Name == name)
+            : Rules.AccessOf(name)?.User;
+        return (user?.Password, user?.Password?.Hash, user?.Roles.Contains("root") == true);
+    }
 
     bool IClientAccess.MayList(string? client, long lease) => Permits(client, KvRequest.ReadLeases(lease)) == true;
 

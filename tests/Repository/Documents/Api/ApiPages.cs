@@ -51,7 +51,7 @@ internal static class ApiPages
         return $"""
             # Reference of the libraries
 
-            Each namespace has a page with its public types and members. All packages target .NET 10. To use the store,
+            Each namespace has a page with its public types and members. All packages target .NET 11. To use the store,
             begin with the [`Clerk`](RaftKv.Client.md#clerk). Obsolete names are left out.
 
             A test writes these pages from the XML comments: `{ReferencePage.RewriteCommand}`.

@@ -37,11 +37,10 @@ internal sealed class CallerCheck(NodeAccess clients, Func<bool> hasOldMember)
 
         var isKnown = users.PermitsAdministration(login.User) is not null;
         var user = users.LastKnownUser(login.User);
-        var isRight = await caller.CheckLoginAsync(
-            user?.Password?.Hash, closing => matches(login.Password, user?.Password, closing));
+        var isRight = await caller.CheckLoginAsync(user.Hash, closing => matches(login.Password, user.Password, closing));
         // Without a majority, root must still get the last copy. Where any caller can claim to be a member, an
         // outdated password opens nothing further.
-        caller.IsLastKnownRoot = isRight && !isKnown && caller.IsUnproven && user!.Roles.Contains("root");
+        caller.IsLastKnownRoot = isRight && !isKnown && caller.IsUnproven && user.IsRoot;
         return isRight ? null
             : isKnown ? new KvReply(KvStatus.Rejected, "permission denied: the user's name or password is wrong")
             : users.Refusal(isPermitted: null, login.User, administers: false);

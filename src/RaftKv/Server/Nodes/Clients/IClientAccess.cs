@@ -50,8 +50,8 @@ public interface IClientAccess
     /// <param name="value">The value.</param>
     internal bool IsValidInternalValue(KvKey key, ReadOnlySpan<byte> value) => false;
 
-    /// <summary>A user as this server's own state has it; <see langword="null"/> if there is no such user.</summary>
-    internal Etcd.Protocol.User? LastKnownUser(string name) => null;
+    /// <summary>A user as this server's own state has it; the default if there is no such user.</summary>
+    internal (Etcd.Protocol.Password? Password, object? Hash, bool IsRoot) LastKnownUser(string name) => default;
 
     /// <summary>Whether a client may get a list of all leases that contains this one.</summary>
     internal bool MayList(string? client, long lease) => true;
