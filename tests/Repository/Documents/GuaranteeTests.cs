@@ -12,7 +12,7 @@ public sealed partial class GuaranteeTests
     public void Each_guarantee_names_checks_that_exist()
     {
         var properties = PropertyIndex.Read();
-        var rows = LastCell().Matches(Repository.Read("docs/use/guarantees.md"));
+        var rows = LastCell().Matches(Repository.Read("src/RaftKv.Sim/Checks/Guarantees.md"));
         var names = rows.SelectMany(row => row.Groups[1].Value.Split("`, `")).Select(name => name.Trim('`'));
 
         Assert.NotEmpty(rows);

@@ -37,7 +37,8 @@ internal sealed class CallerCheck(NodeAccess clients, Func<bool> hasOldMember)
 
         var isKnown = users.PermitsAdministration(login.User) is not null;
         var user = users.LastKnownUser(login.User);
-        var isRight = await caller.CheckLoginAsync(user.Hash, closing => matches(login.Password, user.Password, closing));
+        var isRight = await caller.CheckLoginAsync(
+            user.Hash, closing => matches(login.Password, user.Password, closing));
         // Without a majority, root must still get the last copy. Where any caller can claim to be a member, an
         // outdated password opens nothing further.
         caller.IsLastKnownRoot = isRight && !isKnown && caller.IsUnproven && user.IsRoot;
