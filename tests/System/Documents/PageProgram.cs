@@ -17,6 +17,7 @@ internal sealed class PageProgram(string text) : IDisposable
         global using System.IO;
         global using System.Linq;
         global using System.Net.Http;
+        global using System.Net.Http.Json;
         global using System.Threading;
         global using System.Threading.Tasks;
         """;
@@ -41,6 +42,7 @@ internal sealed class PageProgram(string text) : IDisposable
         File.WriteAllText(_directory.File("Usings.cs"), ImplicitUsings + (isWeb ? WebUsings : ""));
         var references = Libraries().Append(Path.Combine(_runtime, "Microsoft.Win32.Primitives.dll"))
             .Concat(Directory.GetFiles(_runtime, "System*.dll"))
+            .Concat(Directory.GetFiles(_runtime, "Microsoft.Extensions*.dll"))
             .Concat(isWeb ? Directory.GetFiles(_webFramework, "Microsoft.AspNetCore*.dll") : [])
             .Where(file => !file.EndsWith(".Native.dll", StringComparison.Ordinal));
         File.WriteAllLines(_directory.File("arguments.rsp"),

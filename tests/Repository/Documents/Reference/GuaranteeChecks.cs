@@ -7,7 +7,7 @@ namespace RaftKv.RepositoryTests.Documents.Reference;
 /// <summary>Says which checks judge the properties that the page of the guarantees names.</summary>
 internal static class GuaranteeChecks
 {
-    private const string Guarantees = "docs/use/guarantees.md";
+    private const string Guarantees = "src/RaftKv.Sim/Checks/Guarantees.md";
 
     /// <summary>The checks that run a file, or the files of a folder. The first row that matches counts.</summary>
     private static readonly (string Path, SeedCheck[] Checks)[] _places =
