@@ -16,8 +16,9 @@ internal sealed class LabCall : Call
 
     public LabCall(
         EtcdServices member, IMessage request, Login? login, bool requiresLeader = false, string? path = null,
-        ClientConnection? connection = null, bool isStalled = false)
+        ClientConnection? connection = null, bool isStalled = false, TimeSpan? timeout = null)
     {
+        Timeout = timeout;
         Connection = connection ?? new ClientConnection();
         IsStalled = isStalled;
         _login = login;
@@ -39,6 +40,8 @@ internal sealed class LabCall : Call
 
     /// <summary>Whether the client takes a few bytes all the time, so that a stalled flush is only slow.</summary>
     public bool IsTrickling { get; set; }
+
+    public override TimeSpan? Timeout { get; }
 
     public override int Progress => IsTrickling ? ++_progress : _progress;
 

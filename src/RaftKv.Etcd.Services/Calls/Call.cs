@@ -27,6 +27,9 @@ internal abstract class Call : IClientFlow, IWriteCaller
     /// <summary>Ends when the client has left, its deadline has passed, or the server ends the call.</summary>
     public CancellationToken Cancellation => _ending.Token;
 
+    /// <summary>How long the client waits from the start of the call; <see langword="null"/>: without end.</summary>
+    public virtual TimeSpan? Timeout => null;
+
     /// <summary>The failure that the client sees when its call was cancelled.</summary>
     public EtcdException Cancelled => _reason ?? EtcdException.Cancelled();
 

@@ -101,11 +101,19 @@ internal sealed class ClientMover : IDisposable
         // etcd's Go client opens a watch again without a pause, and gives a call a hundred attempts. A member that
         // reaches no leader cannot tell whether any other one does.
         if (!MayRecoverSoon)
-            return need == MemberNeed.Progress || !_condition.ReachesLeader ? _options.Hiccup / 2 : TimeSpan.Zero;
+        {
+            var paces = need == MemberNeed.Progress || !_condition.ReachesLeader;
+            return paces ? AtMost(_options.Hiccup / 2, partOfTimeout: 0.1) : TimeSpan.Zero;
+        }
+
         // etcdctl gives its first renewal three seconds.
         if (need == MemberNeed.Leader && call.IsStream)
             return _options.Hiccup;
-        return _condition.ReachesLeader ? LongestHold : TimeSpan.MaxValue;
+        return _condition.ReachesLeader ? AtMost(LongestHold, partOfTimeout: 0.8) : TimeSpan.MaxValue;
+
+        // The client needs the rest of its time for another member.
+        TimeSpan AtMost(TimeSpan hold, double partOfTimeout) =>
+            call.Timeout * partOfTimeout is { } part && part < hold ? part : hold;
     }
 
     /// <summary>Calls must not end in the middle of the replica's turn.</summary>

@@ -30,6 +30,8 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
 
     public override string? CertificateName => http.CertificateName;
 
+    public override TimeSpan? Timeout => http.Deadline;
+
     public override string Peer => http.Peer;
 
     public override bool RequiresLeader { get; } = http.RequiresLeader;

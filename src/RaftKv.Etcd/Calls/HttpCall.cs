@@ -39,7 +39,7 @@ internal abstract class HttpCall : IDisposable
     {
         _requests = new RequestReader(this, features.GetRequiredFeature<IRequestBodyPipeFeature>().Reader);
         Writer = features.GetRequiredFeature<IHttpResponseBodyFeature>().Writer;
-        (_features, _aborted) = (features, aborted);
+        (_features, _aborted, Deadline) = (features, aborted, timeout);
         Connection = features.Get<PortConnection>();
         Connection?.Streams?.BeginCall(features.GetRequiredFeature<IHttp2StreamIdFeature>().StreamId);
         if (timeout is { } deadline)
@@ -49,6 +49,9 @@ internal abstract class HttpCall : IDisposable
 
     /// <summary>Ends when the client has left or its deadline has passed.</summary>
     public CancellationToken Cancellation { get; }
+
+    /// <inheritdoc cref="Call.Timeout"/>
+    public TimeSpan? Deadline { get; }
 
     /// <summary>See <see cref="EtcdOptions.MaxRequestBytes"/>.</summary>
     public required int MaxRequestBytes { get; init; }

@@ -59,7 +59,7 @@ internal sealed class ClientOptions
     /// <summary>The user, perhaps with the password.</summary>
     public Option<string?> User { get; } = Recursive(TextOption(
         "--user", "NAME[:PASSWORD]",
-        "Log in as this user, and ask for a missing password. Default: the name in --cert."));
+        $"Log in as this user, not as --cert's, and ask for a missing password. Overrides {Variables.User}."));
 
     /// <summary>Whether the client's certificate has expired. Then silent nodes prove no outage.</summary>
     public bool HasExpiredCertificate { get; private set; }
@@ -230,7 +230,8 @@ internal sealed class ClientOptions
     /// <exception cref="UsageException">The name or the password is missing, or they are too long.</exception>
     public Login? LoginOf(ParseResult parsed)
     {
-        if (_login is not null || parsed.GetValue(User)?.Split(':', 2) is not [var user, .. var given])
+        var login = parsed.GetValue(User) ?? Variables.Read(Variables.User);
+        if (_login is not null || login?.Split(':', 2) is not [var user, .. var given])
             return _login;
         if (user.Length == 0)
             throw new UsageException("--user has no name.");

@@ -34,7 +34,7 @@ internal sealed partial class RecentEvents : ILoggerProvider
     }
 
     /// <summary>The subject of a peer's certificate names a user.</summary>
-    [GeneratedRegex(@"(?<=peer's certificate) \(.*\)(?= (is|has) )")]
+    [GeneratedRegex(@"(?<=peer's certificate) \(.*?\)(?= (is refused:|is no longer|has expired))")]
     private static partial Regex Subject();
 
     private void Add(RecentEvent happened)

@@ -20,7 +20,7 @@ internal sealed class PrivatePoolQueue
     private static readonly object _pool = typeof(ThreadPool).GetField("s_workQueue", Any)!.GetValue(null)!;
 
     private static readonly Action<Task, Thread?> _runTask =
-        typeof(Task).GetMethod("ExecuteFromThreadPool", Any)!.CreateDelegate<Action<Task, Thread?>>();
+        typeof(Task).GetMethod("ExecuteDirectly", Any)!.CreateDelegate<Action<Task, Thread?>>();
 
     private readonly object _locals = RuntimeHelpers.GetUninitializedObject(_localsType);
     private readonly Func<object?> _pop;

@@ -77,7 +77,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
                 etcd.BeginHistory(judged, ReplayedLog.UpTo(last, site.Sizes), bump);
         }
 
-        Begin(old, node, found, bump);
+        Begin(old, node, found, bump, isAnyMachine);
         Succession.CheckMap(site, bump != 0 ? mapVersion : 0);
         NoteSituations(found.Copies[0].Log.Configuration);
         return true;
@@ -217,14 +217,14 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         Inspect(node, []).Copies is [var copy, ..]
         && copy.Log.Configuration.Founding != before.Copies[0].Log.Configuration.Founding;
 
-    private void Begin(KnownCluster old, Machine node, Findings found, long? bump)
+    private void Begin(KnownCluster old, Machine node, Findings found, long? bump, bool isUnchanged)
     {
         var cluster = site.ReplaceCluster(old.Shards, keepsRevisions: bump != 0);
         foreach (var (shard, _, log) in found.Copies)
         {
             var step = old.Groups[shard].StepAt(log.LastIndex, log.LastTerm);
             cluster.Groups[shard].FirstState =
-                new FirstState(step, site.Sizes, BumpOf(shard), log.Configuration.HighestId);
+                new FirstState(step, site.Sizes, BumpOf(shard), log.Configuration.HighestId) { IsUnchanged = isUnchanged };
             Promise.Restore.Require(
                 shard > 0 || found.HighestId >= log.Configuration.HighestId,
                 $"`recover` offers the ids after {found.HighestId}, but {log.Configuration.HighestId} was used");

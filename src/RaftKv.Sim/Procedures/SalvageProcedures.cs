@@ -55,11 +55,16 @@ internal sealed class SalvageProcedures(Site site, BackupProcedures backups)
         if (found is null)
             return GoOn(node, intact);
         var step = old.Groups[0].StepAt(found.Kept.LastIndex, found.Kept.LastTerm);
+        var users = RestoredUsers.Of(LogStep.Replay(step, site.Sizes));
+        // A lost entry may have turned authentication on.
+        var hasRoot = users.Users.Any(
+            user => user.Name == Server.Access.Root && user.Roles.Contains(Server.Access.Root));
         Promise.Restore.Require(
-            hasAuthentication == RestoredUsers.Of(LogStep.Replay(step, site.Sizes)).Enabled,
+            hasAuthentication == (users.Enabled || hasRoot),
             $"`recover` wrongly says that authentication will be {(hasAuthentication ? "on" : "off")}");
         // The Clerks create their users only once, so the operator heeds the warning.
-        if (site.Clerks?.Store.Users is not null && !hasAuthentication)
+        // And the oracle knows no change of the users outside the log.
+        if ((site.Clerks?.Store.Users is not null && !hasAuthentication) || hasAuthentication != users.Enabled)
             return GoOn(node, intact);
         site.Insist("recover", () => site.Attempt(node, 40, platform => CompleteAsync(node, platform)));
         Promise.Repair.Require(

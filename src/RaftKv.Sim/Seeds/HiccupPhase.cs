@@ -38,7 +38,7 @@ internal sealed class HiccupPhase
         _world = world;
         _settings = settings;
         _situations = situations;
-        _cluster = new PlainCluster(world, members: 3) { Timeout = settings.TimeScale };
+        _cluster = new PlainCluster(world, members: 3) { Timeout = settings.MemberTimeout };
         _clients = new UndisturbedClients(world, _cluster);
         _faults = new Hiccups(world, _cluster);
     }

@@ -9,7 +9,7 @@ internal sealed record HiccupSettings
     public required Hiccup Fault { get; init; }
 
     /// <summary>The election timeout of the new cluster.</summary>
-    public required TimeSpan TimeScale { get; init; }
+    public required TimeSpan MemberTimeout { get; init; }
 
     /// <summary>Whether the first member leads. A fault of one member hits that one.</summary>
     public bool HitsLeader { get; init; }
@@ -21,7 +21,7 @@ internal sealed record HiccupSettings
         return new HiccupSettings
         {
             Fault = fault,
-            TimeScale = TimeSpan.FromMilliseconds(Pick(choose, "timeout of the hiccup", 300, 1000)),
+            MemberTimeout = TimeSpan.FromMilliseconds(Pick(choose, "timeout of the hiccup", 300, 1000)),
             HitsLeader = Often(choose, "hiccup of the leader") && !IsLag(fault),
         };
     }

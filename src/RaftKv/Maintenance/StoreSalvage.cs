@@ -35,6 +35,9 @@ internal sealed class StoreSalvage
     /// <summary>The last entry that the new cluster keeps, the members there, and the unreadable commands.</summary>
     public required StoredMembers Kept { get; init; }
 
+    /// <summary>Whether the new cluster has no authentication. Otherwise it has, if it has a root.</summary>
+    public bool DisablesAuthentication { get; set; }
+
     /// <summary>Members that join the new cluster need ids above this one.</summary>
     public NodeId HighestId =>
         new(Math.Max(Kept.Configuration.HighestId.Value, _log.LastMembers?.HighestId.Value ?? 0));
@@ -171,7 +174,7 @@ internal sealed class StoreSalvage
         // A lost entry may have turned authentication on.
         if (StoredUsers.Parse(store.Read(UserRules.Key).GetValueOrDefault().Span) is { } users
             && users.Users.Any(user => user.Name == Access.Root && user.Roles.Contains(Access.Root)))
-            StoredUsers.SetEnabled(store, users, isEnabled: true);
+            StoredUsers.SetEnabled(store, users, isEnabled: !DisablesAuthentication);
     }
 
     private async Task CopyAsync(string name)

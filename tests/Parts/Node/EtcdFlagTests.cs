@@ -107,7 +107,7 @@ public sealed class EtcdFlagTests : IDisposable
         var options = settings.Options;
         Assert.Equal((2, 4097, LogLevel.Warning), (options.Id, options.MaxStoreMegabytes, options.LogLevel));
         Assert.Equal((false, 3), (settings.Plan.IsNew, settings.Plan.Initial.Members.Count));
-        Assert.Equal(["ETCD_AUTH_TOKEN", "ETCD_ROOT_PASSWORD", "The"], settings.Remarks.Select(one => one.Split()[0]));
+        Assert.Equal(["ETCD_ROOT_PASSWORD", "The"], settings.Remarks.Select(one => one.Split()[0]));
         Assert.DoesNotContain("secret", string.Concat(settings.Remarks), StringComparison.Ordinal);
     }
 

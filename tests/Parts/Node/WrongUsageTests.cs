@@ -35,7 +35,7 @@ public sealed class WrongUsageTests
     [InlineData("put k ---")]
     [InlineData("put k --verbose")]
     [InlineData("put k --debug")]
-    [InlineData("put k --user=root")]
+    [InlineData("put k --owner=root")]
     [InlineData("put k --color=auto")]
     [InlineData("put k -group")]
     [InlineData("put k --prefix")]
@@ -53,7 +53,7 @@ public sealed class WrongUsageTests
     [InlineData("clint", "Did you mean client?")]
     [InlineData("serve --htp-port 1", "Did you mean --http-port?")]
     [InlineData("serve --max-session 5", "'--max-session'")]
-    [InlineData(Client + "--user root user list", "'--user'")]
+    [InlineData(Client + "--owner root user list", "'--owner'")]
     public async Task An_unknown_word_is_named(string line, string word) =>
         Assert.Contains(word, await RefusedAsync(line));
 

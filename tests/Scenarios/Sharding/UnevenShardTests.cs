@@ -81,7 +81,7 @@ public sealed class UnevenShardTests
     {
         var store = new GrownStore(lab, shards: 3) { HeapBytes = 2 * Heap }.GrowTo(5)
             .Place([1, 2, 5], [3, 4, 5], [1, 2, 3]);
-        store.Fill([1, 2], keys: 115);
+        store.Fill([1, 2], keys: 118);
         store.HeapBytes = Heap;
         CutPower(lab, store, 1, 2, 3, 4, 5);
         Assert.InRange(store.KeysBytesOn(5), Heap * 0.8, Heap * 0.9);

@@ -117,7 +117,7 @@ public sealed class CommandLineTests
         var lines = $"{output}".TrimEnd().Split(Environment.NewLine);
         Assert.Matches($@"^{beginning} Digest [0-9a-f]{{32}}\.$", lines[^1]);
         var labels = lines.SkipLast(1).Select(line => line.Split(' ')[0]).Where(label => label.Length > 0);
-        Assert.Equal(["Simulated", "Faults", "Reached", "Took"], labels);
+        Assert.Equal(["Simulated", "Faults", "Reached", "Took"], labels.Where(label => label != "Waited"));
         Assert.All(lines.SkipLast(1), line => Assert.InRange(line.Length, 1, 80));
     }
 

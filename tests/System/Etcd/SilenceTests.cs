@@ -64,7 +64,18 @@ public sealed class SilenceTests : IDisposable
         },
         "Authentication is on");
 
-    private async Task SalvageAsync(Func<Task> fill, string state)
+    [EtcdctlFact]
+    public async Task A_salvage_turns_authentication_off_on_request() => await SalvageAsync(
+        async () =>
+        {
+            await AskAsync("user", "add", "root", "--no-password");
+            await AskAsync("user", "grant-role", "root", "root");
+            await FillAsync();
+        },
+        "Authentication is OFF",
+        "--disable-auth");
+
+    private async Task SalvageAsync(Func<Task> fill, string state, params string[] flags)
     {
         using (var member = await StartAsync())
         {
@@ -77,8 +88,8 @@ public sealed class SilenceTests : IDisposable
         log.AsSpan(log.AsSpan().IndexOf("marker"u8)).Clear();
         await File.WriteAllBytesAsync(path, log);
 
-        var said = await RunAsync("recover", "--id=1", $"--member=1={Peer}", $"--data-directory={Data}",
-            "--accept-data-loss");
+        var said = await RunAsync(
+            ["recover", "--id=1", $"--member=1={Peer}", $"--data-directory={Data}", "--accept-data-loss", .. flags]);
 
         Assert.Contains(state, said);
         using var salvaged = await StartAsync();

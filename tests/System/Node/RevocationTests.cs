@@ -169,9 +169,9 @@ public sealed class RevocationTests : IDisposable
     {
         using var events = new RaftKv.Node.Http.RecentEvents();
         new ThrottledWarnings(events.CreateLogger("any"), TimeProvider.System, "Refused")
-            .Add("host", "the peer's certificate (CN=alice) is refused: it has expired");
+            .Add("host", "the peer's certificate (CN=alice) is refused: its issuer (CN=CA) has expired");
         var shown = $"{Assert.Single(events.All)}";
-        Assert.Contains("the peer's certificate is refused: it has expired", shown, StringComparison.Ordinal);
+        Assert.Contains("certificate is refused: its issuer (CN=CA) has expired", shown, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -51,11 +51,15 @@ internal static class RecoverCommand
         };
         var toBackup = ClientOptions.TextOption(
             "--to-backup", "FILE", "Write the data as a backup instead, which `snapshot restore` spreads over nodes.");
+        var disablesAuth = new Option<bool>("--disable-auth")
+        {
+            Description = "For a damaged log: turn authentication off. Otherwise it is on if the store has a root.",
+        };
         var bump = SnapshotCommand.RevisionBump();
         var command = new Command(
             "recover", "Make a new cluster from one node's data after a majority is lost for good.");
         var flags = new NodeFlags();
-        flags.AddTo(command, consent, from, withoutShards, toBackup, log, bump);
+        flags.AddTo(command, consent, from, withoutShards, toBackup, log, disablesAuth, bump);
         command.SetAction(async (parsed, cancellationToken) =>
         {
             var (options, output) = (flags.Load(parsed), parsed.InvocationConfiguration.Output);
@@ -85,6 +89,10 @@ internal static class RecoverCommand
             {
                 if (found.Copies.Count == 0)
                     throw new IOException($"Node {options.Id} has no data of a cluster: there is nothing to recover.");
+                if (parsed.GetValue(disablesAuth))
+                    throw new UsageException(
+                        "The log is not damaged, so nothing has changed. To turn authentication off, give --to-backup, "
+                        + "and --disable-auth to `snapshot restore`.");
                 var users = await found.ReadKeptAsync(RestoredUsers.Of);
                 foreach (var line in Describe(options, found).Append(SalvageWarning.Of(users.Enabled)))
                     await output.WriteLineAsync(line);
@@ -106,9 +114,12 @@ internal static class RecoverCommand
 
             async Task ReviewAsync(StoreSalvage found, CorruptStorageException damage)
             {
+                found.DisablesAuthentication = parsed.GetValue(disablesAuth);
                 var users = await found.ReadKeptAsync(RestoredUsers.Of);
                 foreach (var line in Describe(options, found, damage).Append(SalvageWarning.Of(users.Enabled)))
                     await output.WriteLineAsync(line);
+                if (users.Enabled && !agrees)
+                    await output.WriteLineAsync("If this store has never had authentication, give --disable-auth.");
                 if (parsed.GetValue(bump) < StoreBackup.UsualRevisionBump)
                     throw new UsageException(
                         "Clients may have seen the revisions of lost entries, so nothing has changed. Leave out "

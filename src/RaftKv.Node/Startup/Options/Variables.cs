@@ -14,10 +14,11 @@ internal static class Variables
     public const string CaFile = "RAFTKV_CACERT";
     public const string CertFile = "RAFTKV_CERT";
     public const string KeyFile = "RAFTKV_KEY";
+    public const string User = "RAFTKV_USER";
 
     private const string Prefix = "RAFTKV_";
 
-    private static readonly string[] _ofClients = [Endpoints, ClusterId, CaFile, CertFile, KeyFile];
+    private static readonly string[] _ofClients = [Endpoints, ClusterId, CaFile, CertFile, KeyFile, User];
 
     private static readonly (string Variable, string Option)[] _tls =
     [

@@ -31,6 +31,9 @@ internal sealed class FirstState
     /// <summary>Whether the revision may be higher, because the group's data was lost.</summary>
     public bool IsLost { get; init; }
 
+    /// <summary>Whether the recovery was that of any state machine, which changes nothing in a store.</summary>
+    public bool IsUnchanged { get; init; }
+
     /// <summary>Checks a server that has not applied an entry of the new cluster.</summary>
     /// <returns>The step that leads to its state.</returns>
     public LogStep Check(string name, KvServer server)
@@ -54,6 +57,8 @@ internal sealed class FirstState
             members.HighestId >= _highestId && members.IsRestored,
             $"{name} begins with the highest id {members.HighestId} and fingerprint {members.Founding:x}, but the "
             + $"old cluster has used {_highestId}");
-        return new LogStep(new LogStep(_source, null, store.Revision - _revision), null, _bump);
+        return IsUnchanged && _source is not null
+            ? _source
+            : new LogStep(new LogStep(_source, null, store.Revision - _revision), null, _bump);
     }
 }

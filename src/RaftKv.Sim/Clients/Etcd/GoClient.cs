@@ -56,9 +56,11 @@ internal sealed class GoClient(
     public async Task<Exchange> CallAsync(IMessage request, TimeSpan deadline)
     {
         using var context = new CancellationTokenSource(deadline, Time);
+        var began = Time.GetTimestamp();
         for (var attempt = 1; ; attempt++)
         {
             var call = Open(request);
+            call.Timeout = deadline - Time.GetElapsedTime(began);
             using var onDeadline = context.Token.Register(call.Cancel);
             var ended = await call.EndAsync();
             var isSafe = ended.WasNotBegun

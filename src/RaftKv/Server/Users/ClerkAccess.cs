@@ -54,7 +54,7 @@ internal sealed class ClerkAccess(KvStateMachine machine, StateTracker state, Us
     (Etcd.Protocol.Password? Password, object? Hash, bool IsRoot) IClientAccess.LastKnownUser(string name)
     {
         var user = Rules.Current is null
-            ? own.Applied.Users.FirstOrDefault(each => each.Name == name)
+            ? own.Newest.Users.FirstOrDefault(each => each.Name == name)
             : Rules.AccessOf(name)?.User;
         return (user?.Password, user?.Password?.Hash, user?.Roles.Contains("root") == true);
     }

@@ -12,10 +12,11 @@ internal sealed class UnconfirmedUsers(Replica<KvResult> replica, KvStateMachine
 {
     private (long Revision, UserStore Users)? _applied;
     private SnapshotId _searched;
-    private bool _areInLog;
+    private UserStore? _logged;
+    private bool _isEnabledInLog;
 
     /// <summary>The users in the state. If they cannot be read, nobody has a permission.</summary>
-    public UserStore Applied
+    private UserStore Applied
     {
         get
         {
@@ -31,19 +32,46 @@ internal sealed class UnconfirmedUsers(Replica<KvResult> replica, KvStateMachine
     }
 
     /// <summary>Whether authentication is on in the state, or an entry that is not applied may turn it on.</summary>
-    public bool MayBeEnabled => Applied.Enabled || AreInLog();
+    public bool MayBeEnabled
+    {
+        get
+        {
+            SearchLog();
+            return Applied.Enabled || _isEnabledInLog;
+        }
+    }
 
-    private bool AreInLog()
+    /// <summary>The last users in the log, or else those in the state.</summary>
+    public UserStore Newest
+    {
+        get
+        {
+            SearchLog();
+            return _logged ?? Applied;
+        }
+    }
+
+    private void SearchLog()
     {
         var log = replica.Raft.Log;
         var known = log.Contains(_searched.Index, _searched.Term) ? _searched.Index : log.BaseIndex;
-        for (var index = LogIndex.Max(known, replica.Applied).Next; index <= log.LastIndex && !_areInLog;)
+        for (var index = LogIndex.Max(known, replica.Applied).Next; index <= log.LastIndex; index = index.Next)
         {
-            _areInLog = log[index].Data.Span.IndexOf(UserRules.Key.Span) >= 0;
-            index = index.Next;
+            if (log[index].Data.Span.IndexOf(UserRules.Key.Span) < 0)
+                continue;
+            var users = UsersIn(log[index]);
+            _logged = users ?? _logged;
+            _isEnabledInLog |= users is not { Enabled: false };
         }
 
         _searched = new SnapshotId(log.LastIndex, log.LastTerm);
-        return _areInLog;
     }
+
+    /// <returns><see langword="null"/> if the entry is no plain change of the users.</returns>
+    private UserStore? UsersIn(LogEntry entry) =>
+        entry.Kind == EntryKind.Command && machine.WhyUnreadable(entry.Data) is null
+        && KvCommandCodec.Decode(entry.Data) is { Operation: KvOperation.CompareAndSwap } swap
+        && swap.Key == UserRules.Key
+            ? StoredUsers.Parse(swap.Request.Value.Span)
+            : null;
 }

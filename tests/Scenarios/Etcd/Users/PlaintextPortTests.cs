@@ -108,6 +108,9 @@ public sealed class PlaintextPortTests
         {
             var cluster = NewCluster(rig, 2);
             await (hasUsers ? EnableAsync(cluster, []) : cluster.StartAsync());
+            var role = new AuthRoleAddRequest { Name = "r" };
+            if (!hasUsers)
+                Assert.Null(await new LabCall(cluster.EtcdOf(cluster.Leader), role, login: null).End);
             if (hasSnapshot)
                 cluster.Servers.ForEach(server => server.Replica.Snapshots.TakeNow());
             await rig.SleepAsync(Rig.Moment);
@@ -118,7 +121,7 @@ public sealed class PlaintextPortTests
             var alone = cluster.Servers.Single(server => server.Replica.Raft.Id.Value == id);
 
             Assert.Equal(hasUsers, (await CallAsync(rig, alone, Client)).Detail?.Contains("permissions yet") == true);
-            if (!hasSnapshot)
+            if (!hasUsers)
                 return;
             Assert.Equal(KvStatus.Ok, (await CallAsync(rig, alone, Client with { Login = _root })).Status);
             Assert.NotEqual(

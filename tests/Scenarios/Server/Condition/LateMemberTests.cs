@@ -121,6 +121,21 @@ public sealed class LateMemberTests
     });
 
     [Fact]
+    public void A_refusal_leaves_a_call_with_a_short_deadline_its_time() => SickLab.Run(timeoutMs: 300, async lab =>
+    {
+        var outage = lab.SilenceAsync(15);
+        await lab.SleepAsync(8);
+        var began = lab.World.Now;
+
+        var failure = await LabCluster.OnAsync(lab.Sick, () =>
+            new LabCall(lab.Cluster.EtcdOf(lab.Sick), Get, login: null, timeout: TimeSpan.FromSeconds(1)).End);
+
+        Assert.Equal(Elsewhere, failure?.Message);
+        Assert.InRange((lab.World.Now - began).TotalSeconds, 0.1, 0.3);
+        await outage;
+    });
+
+    [Fact]
     public void In_an_outage_each_refusal_takes_a_second() => SickLab.Run(async lab =>
     {
         var outage = lab.SilenceAsync(15);

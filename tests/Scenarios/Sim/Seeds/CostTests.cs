@@ -16,7 +16,7 @@ public sealed class CostTests
 
     [Theory]
     [InlineData("consensus", 20, 406, 305.7, 291.4)]
-    [InlineData("etcd", 40, 3031, 56.6, 57.3)]
+    [InlineData("etcd", 40, 2681, 69.8, 67.2)]
     [InlineData("operations", 20, 1529, 50, 55.7)]
     [InlineData("operator", 20, 1163, 115.8, 178.7)]
     public void Events_and_bytes_for_each_operation_have_not_grown(

@@ -21,7 +21,11 @@ public sealed class LastPhaseTests
     public void No_client_notices_a_short_fault(string name)
     {
         var world = NewWorld();
-        var settings = new HiccupSettings { Fault = Enum.Parse<Hiccup>(name), TimeScale = TimeSpan.FromSeconds(0.3) };
+        var settings = new HiccupSettings
+        {
+            Fault = Enum.Parse<Hiccup>(name),
+            MemberTimeout = TimeSpan.FromSeconds(0.3),
+        };
         var situations = new Situations();
 
         new HiccupPhase(world, settings, situations).Run();

@@ -47,6 +47,9 @@ internal sealed class ClientCall
 
     public Exchange Exchange { get; }
 
+    /// <summary>The deadline that the client sends with the call.</summary>
+    public TimeSpan? Timeout { get; set; }
+
     /// <summary>The index of the client's host.</summary>
     public int Host => _loop.Index;
 

@@ -42,8 +42,11 @@ internal sealed class CallerCheck(NodeAccess clients, Func<bool> hasOldMember)
         // Without a majority, root must still get the last copy. Where any caller can claim to be a member, an
         // outdated password opens nothing further.
         caller.IsLastKnownRoot = isRight && !isKnown && caller.IsUnproven && user.IsRoot;
-        return isRight ? null
-            : isKnown ? new KvReply(KvStatus.Rejected, "permission denied: the user's name or password is wrong")
-            : users.Refusal(isPermitted: null, login.User, administers: false);
+        if (isRight || !isKnown)
+            return isRight ? null : users.Refusal(isPermitted: null, login.User, administers: false);
+        // A member that is behind may lack a new user or password.
+        return raft.Role == Consensus.Role.Leader
+            ? new KvReply(KvStatus.Rejected, "permission denied: the user's name or password is wrong")
+            : referral.To(raft.Leader);
     }
 }
