@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Net;
 using System.Text;
 
 namespace RaftKv.Linearizability.Pages;
@@ -14,7 +13,7 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
 {
     private const int LaneHeight = 34;
     private const int Head = 40;
-    private const int TextMax = 2000;
+    private const int BoxTextMax = 2000;
 
     /// <summary>The name of the model.</summary>
     public required string ModelName { get; init; }
@@ -25,10 +24,10 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
     public string Of(string name, Verdict verdict, Explanation? explanation)
     {
         var page = new StringBuilder();
-        var title = Text($"{name}: {verdict.Name()}");
+        var title = $"{name}: {verdict.Name()}";
         page.Append("<!DOCTYPE html><html lang=en><meta charset=utf-8>");
         page.Append("<meta name=viewport content='width=device-width'><meta name=color-scheme content='light dark'>");
-        page.Append($"<title>{title}</title><style>{Style}</style><h1>{title}</h1>");
+        page.Append($"<title>{PageText.Attribute(title)}</title><style>{Style}</style><h1>{Text(title)}</h1>");
         page.Append(CultureInfo.InvariantCulture, $"<p>{operations.Count:N0} operations, ");
         var unknown = operations.Count(operation => !operation.Outcome.IsKnown);
         page.Append(CultureInfo.InvariantCulture, $"{unknown:N0} of unknown outcome; ");
@@ -94,9 +93,10 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
             var (left, top) = (scale[operation.Call], Top(lanes.IndexOf(laneOf[index])));
             var right = operation.Outcome.IsKnown ? scale.End(operation.Return) : scale.Width;
             var kind = (red.Contains(index) ? "core" : "other") + (operation.Outcome.IsKnown ? "" : " lost");
-            page.Append($"<div id=o{index} tabindex=0 class='op {kind}' title='{Text(Describe(index))}' ");
+            page.Append($"<div id=o{index} tabindex=0 class='op {kind}' ");
+            page.Append($"title='{PageText.Attribute(ForBox(Describe(index)))}' ");
             page.Append($"style='left:{110 + left}px;top:{top + 4}px;width:{right - left}px'>");
-            page.Append($"<span>{Text(model.Describe(operation.Input, operation.Outcome))}</span></div>");
+            page.Append($"<span>{Text(ForBox(model.Describe(operation.Input, operation.Outcome)))}</span></div>");
         }
 
         page.Append("</div></div><p class=legend>");
@@ -150,8 +150,12 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
 
     private static string Capital(string sentence) => char.ToUpperInvariant(sentence[0]) + sentence[1..];
 
-    private static string Text(string text) =>
-        WebUtility.HtmlEncode(text.Length <= TextMax ? text : text[..TextMax] + "…");
+    private static string Text(string text) => PageText.Content(text);
+
+    /// <summary>A page has hundreds of boxes. The text above them has the contradicting operations in full.</summary>
+    private static string ForBox(string text) => text.Length <= BoxTextMax
+        ? text
+        : text[..(char.IsLowSurrogate(text[BoxTextMax]) ? BoxTextMax - 1 : BoxTextMax)] + "…";
 
     private const string Style = """
         body{font:14px/1.45 system-ui,sans-serif;margin:20px;color:var(--ink);background:var(--paper)}
@@ -160,15 +164,16 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
         @media(prefers-color-scheme:dark){:root{--ink:#e4e8ee;--soft:#b6bfcb;--paper:#15191f;--line:#3a434f;
           --op:#2c3541;--stripe:#1c222a;--why:#ff8a92;--legal:#1b3123;--end:#5cc27a}}
         h1{font-size:19px;margin:0 0 4px}p{margin:4px 0}ol{margin:6px 0 12px;color:var(--soft)}a{color:inherit}
+        h1,p,li{white-space:break-spaces;overflow-wrap:anywhere}
         .why{font-size:16px;font-weight:600;color:var(--why)}
         #view{overflow:auto;max-height:70vh;border:1px solid var(--line);border-radius:6px}
         #lanes{position:relative}
         .lane{position:absolute;left:0;right:0;height:34px;border-top:1px solid var(--stripe);box-sizing:border-box}
-        .lane b{overflow:clip;white-space:nowrap;
+        .lane b{overflow:clip;white-space:pre;
           position:sticky;left:0;z-index:4;box-sizing:border-box;height:33px;display:inline-block;width:106px;
           padding:7px 8px;background:var(--paper);font-weight:500;font-size:12px;color:var(--soft)}
         .op{position:absolute;height:24px;line-height:24px;padding:0 4px;box-sizing:border-box;border-radius:4px;
-          overflow:clip;white-space:nowrap;font-size:12px;
+          overflow:clip;white-space:pre;font-size:12px;
           background:var(--op);color:var(--soft);z-index:2;scroll-margin:0 40vw 0 130px}
         .op span{position:sticky;left:112px}
         .op:hover,.op:focus{overflow:visible;z-index:5}

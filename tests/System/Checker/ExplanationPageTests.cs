@@ -51,6 +51,53 @@ public sealed partial class ExplanationPageTests(Browser browser) : IClassFixtur
         }
     }
 
+    [BrowserFact]
+    public async Task Blanks_and_invisible_characters_are_shown()
+    {
+        await using var page = await ShowStaleReadAsync("k", "a  b", @"a\u202e b\n");
+
+        foreach (var part in new[] { ".why", "ol", "#lanes" })
+        {
+            var text = Assert.Single(await page.RenderedAsync(part));
+            Assert.Contains("\"a  b\"", text, StringComparison.Ordinal);
+            Assert.Contains(@"""a\u202E b\x0A""", text, StringComparison.Ordinal);
+        }
+    }
+
+    [BrowserFact]
+    public async Task An_Arabic_key_does_not_reverse_the_times()
+    {
+        await using var page = await ShowStaleReadAsync("مفتاح", "1", "2");
+
+        await page.AssertLeftToRightAsync("p, li, .op");
+    }
+
+    [BrowserFact]
+    public async Task Long_values_are_whole_and_fit_on_a_phone()
+    {
+        var (old, recent) = (new string('x', 2500) + "1", new string('x', 2500) + "2");
+        await using var page = await ShowStaleReadAsync("k", old, recent);
+
+        await page.SetViewportAsync(new() { Width = 360, Height = 640 });
+
+        Assert.InRange(await page.EvaluateExpressionAsync<int>("document.documentElement.scrollWidth"), 0, 360);
+        var sentence = Assert.Single(await page.RenderedAsync(".why"));
+        Assert.All([old, recent], value => Assert.Contains(value, sentence, StringComparison.Ordinal));
+    }
+
+    private async Task<PuppeteerSharp.IPage> ShowStaleReadAsync(string key, string old, string recent)
+    {
+        var file = Path.Combine(_folder, "stale.jsonl");
+        await File.WriteAllTextAsync(file, $$"""
+            {"format":"kv-history-1","model":"kv","ops":3}
+            {"c":1,"f":"put","k":"{{key}}","v":"{{old}}","t":[0,5]}
+            {"c":1,"f":"put","k":"{{key}}","v":"{{recent}}","t":[10,15]}
+            {"c":2,"f":"get","k":"{{key}}","o":"{{old}}","t":[20,30]}
+            """);
+        Assert.Equal(1, Run("explain", file, "-o", file + ".html"));
+        return await browser.ShowAsync(await File.ReadAllTextAsync(file + ".html"), []);
+    }
+
     private static int Run(params string[] arguments) => CommandLine.Run(arguments, TextWriter.Null, TextWriter.Null);
 
     private static long Time(Box box, int group) =>
