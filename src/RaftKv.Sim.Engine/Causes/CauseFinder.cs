@@ -120,8 +120,7 @@ internal sealed record DecidingEvent(long Number, double Before, double After, i
         var own = failure.Trace.Where(line => line.Event == Number).ToArray();
         var before = failure.Trace.LastOrDefault(line => line.Event <= Number);
         var sent = failure.Trace.Where(line => line.Kind == TraceKind.Deliver && line.Event > Number
-            && own.Any(cause => cause.TimeTicks == line.SentTicks
-                && line.Text.StartsWith($"from {cause.Node},", StringComparison.Ordinal)));
+            && own.Any(cause => cause.TimeTicks == line.SentTicks && cause.Node == line.Peer));
         return own.Length > 0 ? [.. own, .. sent] : before == default ? [] : [before];
     }
 }

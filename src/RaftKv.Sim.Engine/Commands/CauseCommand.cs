@@ -40,8 +40,8 @@ internal static class CauseCommand
             return ExitCode.Violation;
         }
 
-        output.WriteLine(
-            $"{CauseText.NoDecidingEvent} These are the events, and the share of futures from there that fail:");
+        output.Write(CauseText.NoDecidingEvent(finder));
+        output.WriteLine(" These are the events, and the share of futures from there that fail:");
         foreach (var (fromEvent, share) in finder.Shares)
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{fromEvent,10}  {share,4:P0}"));
         return ExitCode.Violation;

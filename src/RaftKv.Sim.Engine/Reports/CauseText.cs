@@ -7,8 +7,9 @@ namespace RaftKv.Sim.Reports;
 /// <summary>The result of a <see cref="CauseFinder"/> in words.</summary>
 internal static class CauseText
 {
-    public const string NoDecidingEvent =
-        "No single event made the failure likely. It was likely from the start, or several events contributed to it.";
+    /// <summary>Describes a complete search that has found no event.</summary>
+    public static string NoDecidingEvent(CauseFinder finder) => "No single event made the failure likely. "
+        + (finder.Shares[0] >= 0.5 ? "It was likely from the start." : "Several events contributed to it.");
 
     /// <summary>Describes the event that made a failure likely.</summary>
     public static IEnumerable<string> Explain(CauseFinder finder, DecidingEvent found)

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 using RaftKv.Sim.Causes;
 using RaftKv.Sim.Minimizing;
 using RaftKv.Sim.Timelines;
@@ -53,7 +54,11 @@ internal static class FailureReport
     {
         command ??= arguments =>
             $"{minimizer.Original.Scenario.Command} {string.Join(' ', arguments.Select(ThisProgram.Quote))}";
-        var failure = finder.Failure with { Trace = [.. finder.Failure.Trace.Where(finder.Failure.ConcernsFailure)] };
+        var failure = finder.Failure with
+        {
+            Trace = [.. finder.Failure.Trace.Where(finder.Failure.ConcernsFailure)],
+            InFlight = [.. finder.Failure.InFlight.Where(finder.Failure.ConcernsFailure)],
+        };
         var path = Path.ChangeExtension(page, ".json");
         var file = ScheduleFile.Of(minimizer.Smallest, finder.Failure, finder.Failure.Trace);
         file.Write(path);
@@ -81,6 +86,7 @@ internal static class FailureReport
             timeline with
             {
                 OpensAt = failure.WaitStartTicks is null ? DecisiveEvents.StartOf(timeline, causeAt) : timeline.OpensAt,
+                DecisiveTimes = [.. timeline.DecisiveTimes, causeAt ?? timeline.End],
                 Sections = [.. known, .. found, new("Go on", "", [.. Commands(minimizer, path, isComplete, command)])],
             }));
     }
@@ -107,12 +113,12 @@ internal static class FailureReport
     private static Timeline.Section InFlight(SeedResult failure)
     {
         const int MostLines = 100;
-        var messages = failure.InFlight.Where(failure.ConcernsFailure).ToArray();
-        var text = messages.Length switch
+        var messages = failure.InFlight;
+        var text = messages.Count switch
         {
             0 => "No message was on its way at the failure.",
             <= MostLines => "These messages were on their way at the failure. Each has the time at which it was sent.",
-            _ => $"{messages.Length} messages were on their way at the failure. These were sent first.",
+            _ => $"{messages.Count} messages were on their way at the failure. These were sent first.",
         };
         var lines = messages.Take(MostLines).Select(line => Timeline.Describe(line, failure.Vocabulary));
         return new("Messages in flight", text, [.. lines]);
@@ -123,9 +129,10 @@ internal static class FailureReport
     {
         if (failure.Contradiction is not [{ Key: { } key }, ..])
             yield break;
+        var namesKey = new Regex($"(?<![^ :,]){Regex.Escape(key)}(?![^ :,])");
         yield return new($"What clients did with {key}", "", [
             .. failure.Trace
-                .Where(line => line.Kind == TraceKind.Client && line.Text.Split(' ', ':', ',').Contains(key))
+                .Where(line => line.Kind == TraceKind.Client && namesKey.IsMatch(line.Text))
                 .Select(line => Timeline.Describe(line, failure.Vocabulary)),
         ]);
     }
@@ -166,7 +173,7 @@ internal static class FailureReport
             + "again. " + (found is not null
                 ? "The marked event brought the servers into the situation in which they fail. The mistake itself may "
                     + "be in what they did before or after it."
-                : isComplete ? CauseText.NoDecidingEvent : OutOfTime);
+                : isComplete ? CauseText.NoDecidingEvent(finder) : OutOfTime);
         var curve = new Timeline.Section(Title, text, []) { Picture = CauseCurve.Of(finder, found) };
         return lines is [var summary, ..]
             ? [new("The cause", summary, lines[1..]) { IsAboveEvents = true }, curve]

@@ -33,6 +33,16 @@ internal sealed partial record Timeline
     public IReadOnlyList<MessageKindName> Legend => Vocabulary.MessageKinds;
 
     public required IReadOnlyList<Message> Messages { get; init; }
+
+    /// <summary>The messages that were lost, and those in flight at the failure.</summary>
+    public required IReadOnlyList<Message> Undelivered { get; init; }
+
+    /// <summary>
+    /// The times of the incidents, of the cause and of the failure. The page draws each message that leaves or arrives
+    /// then, even a heartbeat.
+    /// </summary>
+    public required IReadOnlyList<long> DecisiveTimes { get; init; }
+
     public required IReadOnlyList<State> States { get; init; }
     public required IReadOnlyList<Span> Spans { get; init; }
     public required IReadOnlyList<Operation> Operations { get; init; }
@@ -65,7 +75,8 @@ internal sealed partial record Timeline
     {
         // Leave out the repairs that follow the failure.
         var lines = result.Trace.TakeWhile(line => line.Kind != TraceKind.Failure).ToArray();
-        string[] hosts = [.. lines.Select(line => line.Node).OfType<string>().Distinct()
+        string[] hosts = [.. lines.Concat(result.InFlight).SelectMany(line => (string?[])[line.Node, line.Peer])
+            .OfType<string>().Distinct()
             .OrderBy(name => result.Servers.Contains(name) ? 0 : 1).ThenBy(name => name.Length)
             .ThenBy(name => name, StringComparer.Ordinal)];
         var end = Micros(Math.Max(result.FailedAtTicks ?? 0, lines.LastOrDefault().TimeTicks));
@@ -82,6 +93,16 @@ internal sealed partial record Timeline
                 : Math.Min(end, Micros(plan.Min(each => (long?)each.AtTicks) ?? 0)),
             Sections = [.. Explanations(result, details: violation?[1..] ?? [])],
             Messages = [.. Delivered(lines, hosts, result)],
+            Undelivered =
+            [
+                .. lines.Where(line => line.Kind == TraceKind.Lose).Select(line => new Message(
+                    Lane(hosts, line), Array.IndexOf(hosts, line.Peer), Micros(line.SentTicks), Micros(line.TimeTicks),
+                    Message.Lost, Content(line, result.Vocabulary))),
+                .. result.InFlight.Select(line => new Message(
+                    Array.IndexOf(hosts, line.Peer), Lane(hosts, line), Micros(line.SentTicks), end,
+                    Message.Underway, Content(line, result.Vocabulary))),
+            ],
+            DecisiveTimes = [.. plan?.Select(each => Micros(each.AtTicks)) ?? [], end],
             States =
             [
                 .. result.States.Where(change => Micros(change.TimeTicks) <= end && hosts.Contains(change.Node))
@@ -94,20 +115,15 @@ internal sealed partial record Timeline
             Notes =
             [
                 .. lines.Where(line => line.Kind is TraceKind.Fault or TraceKind.Membership or TraceKind.Clock
-                        or TraceKind.Lose or TraceKind.Node or TraceKind.Output or TraceKind.Exit or TraceKind.Sql
-                        or TraceKind.Exception)
+                        or TraceKind.Node or TraceKind.Output or TraceKind.Exit or TraceKind.Sql or TraceKind.Exception)
                     .Select(NoteOf),
             ],
             Flushes = [.. lines.Where(line => line.Kind == TraceKind.Disk).Select(NoteOf)],
         };
 
         Note NoteOf(TraceLine line) => new(
-            Lane(hosts, line), Micros(line.TimeTicks), Words(line, result.Vocabulary), line.Kind switch
-            {
-                TraceKind.Lose => "lost",
-                TraceKind.Fault or TraceKind.Clock => Note.Fault,
-                _ => "note",
-            });
+            Lane(hosts, line), Micros(line.TimeTicks), Words(line, result.Vocabulary),
+            line.Kind is TraceKind.Fault or TraceKind.Clock ? Note.Fault : "note");
     }
 
     /// <summary>Describes an event in the words of the list below the picture.</summary>
@@ -128,10 +144,7 @@ internal sealed partial record Timeline
     private static string Words(in TraceLine line, Vocabulary vocabulary)
     {
         if (line.Kind == TraceKind.Deliver)
-        {
-            var (sender, text) = Content(line, vocabulary);
-            return $"{sender} → {line.Node}  {text}";
-        }
+            return $"{line.Peer} → {line.Node}  {Content(line, vocabulary)}";
 
         // These texts begin with the name of the server.
         if (line.Node is null || line.Text.StartsWith($"{line.Node} ", StringComparison.Ordinal))
@@ -145,13 +158,9 @@ internal sealed partial record Timeline
 
     private static int Lane(string[] hosts, in TraceLine line) => Array.IndexOf(hosts, line.Node);
 
-    /// <remarks>The text begins with "from HOST, 42 bytes".</remarks>
-    private static (string Sender, string Text) Content(in TraceLine line, Vocabulary vocabulary)
-    {
-        var comma = line.Text.IndexOf(", ", StringComparison.Ordinal);
-        var text = Size().Replace(line.Text[(comma + 2)..], "");
-        return (line.Text["from ".Length..comma], vocabulary.WithoutAddress(text));
-    }
+    /// <summary>What a message says, without the peer and the size with which its line begins.</summary>
+    private static string Content(in TraceLine line, Vocabulary vocabulary) =>
+        vocabulary.WithoutAddress(Size().Replace(line.Text.Split(", ", 2)[^1], ""));
 
     private static IEnumerable<Message> Delivered(TraceLine[] lines, string[] hosts, SeedResult result)
     {
@@ -159,10 +168,10 @@ internal sealed partial record Timeline
         // A run without faults names no servers. Then they are the hosts that describe their state.
         HashSet<string?> servers =
             [.. result.Servers.Count > 0 ? result.Servers : result.States.Select(change => change.Node)];
-        var seen = new HashSet<(string, string?, string)>();
+        var seen = new HashSet<(string?, string?, string)>();
         foreach (var line in lines.Where(line => line.Kind == TraceKind.Deliver))
         {
-            var (sender, text) = Content(line, vocabulary);
+            var (sender, text) = (line.Peer, Content(line, vocabulary));
             var isBetweenServers = servers.Contains(sender) && servers.Contains(line.Node);
             var isBeat = line.IsHeartbeat || (vocabulary.IsHeartbeatIfRepeated(text)
                 && !seen.Add((sender, line.Node, vocabulary.WithoutCounters(text))));
@@ -189,10 +198,12 @@ internal sealed partial record Timeline
         public bool IsAboveEvents { get; init; }
     }
 
-    /// <summary>A message that arrived. The page draws each kind in its own colour.</summary>
+    /// <summary>A message, until it arrives or is lost. The page draws each kind in its own colour.</summary>
     internal sealed record Message(int From, int To, long Sent, long Arrived, string Kind, string Text)
     {
         public const string Heartbeat = "beat";
+        public const string Lost = "lost";
+        public const string Underway = "underway";
     }
 
     /// <summary>A change of a node's <see cref="NodeState"/>.</summary>

@@ -1,8 +1,8 @@
 using System.Globalization;
-using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using RaftKv.Linearizability.Pages;
 
 namespace RaftKv.Sim.Timelines;
 
@@ -12,7 +12,7 @@ internal static partial class TimelinePage
     private const int BytesMost = 1_000_000;
     private const int SectionLinesMost = 300;
 
-    /// <summary>How many states, faults and operations of each kind stay from the part without details.</summary>
+    /// <summary>How many states, faults, operations and decisive messages stay from the part without details.</summary>
     private const int OutlineMost = 400;
 
     private static readonly string[] _scripts =
@@ -37,8 +37,8 @@ internal static partial class TimelinePage
         Resource("page.html"),
         placeholder => placeholder.Value switch
         {
-            "{title}" => WebUtility.HtmlEncode(timeline.Title),
-            "{violation}" => WebUtility.HtmlEncode(timeline.Headline),
+            "{title}" => PageText.Attribute(timeline.Title),
+            "{violation}" => PageText.Content(timeline.Headline),
             "{above}" => string.Concat(timeline.Sections.Where(each => each.IsAboveEvents).Select(Html)),
             "{below}" => string.Concat(timeline.Sections.Where(each => !each.IsAboveEvents).Select(Html)),
             "{style}" => Resource("page.css"),
@@ -49,24 +49,29 @@ internal static partial class TimelinePage
 
     private static string Html(Timeline.Section section)
     {
-        var lines = string.Join('\n', section.Lines.TakeLast(SectionLinesMost));
+        var lines = string.Join('\n', section.Lines.TakeLast(SectionLinesMost).Select(Html));
         if (section.Lines.Count > SectionLinesMost)
             lines = $"{section.Lines.Count - SectionLinesMost} earlier lines are left out\n{lines}";
-        return $"<h2>{WebUtility.HtmlEncode(section.Title)}</h2>\n"
-            + (section.Text.Length == 0 ? "" : $"<p>{WebUtility.HtmlEncode(section.Text)}</p>\n")
+        return $"<h2>{Html(section.Title)}</h2>\n"
+            + (section.Text.Length == 0 ? "" : $"<p>{Html(section.Text)}</p>\n")
             + section.Picture
-            + (lines.Length == 0 ? "" : $"<pre>{WebUtility.HtmlEncode(lines)}</pre>\n");
+            + (lines.Length == 0 ? "" : $"<pre>{lines}</pre>\n");
     }
+
+    private static string Html(string text) =>
+        string.Join('\n', text.Replace("\r\n", "\n", StringComparison.Ordinal).Split('\n').Select(PageText.Content));
 
     /// <summary>Removes the details before a time. An outline stays, so the first incident is still visible.</summary>
     private static Timeline Later(Timeline all, long from)
     {
         var earlier = all.States.Where(state => state.At < from).ToArray();
+        var decisive = all.DecisiveTimes.ToHashSet();
         return all with
         {
             Title = string.Create(CultureInfo.InvariantCulture, $"{all.Title}, with details from {from / 1e6:F3} s on"),
             DetailsFrom = from,
-            Messages = [.. all.Messages.Where(message => message.Arrived >= from)],
+            Messages = WithOutline(all.Messages, message => message.Arrived >= from, IsDecisive),
+            Undelivered = WithOutline(all.Undelivered, message => message.Arrived >= from, IsDecisive),
             States =
             [
                 .. RoleChanges(earlier).TakeLast(OutlineMost).Select(state => state with { Commit = 0, Log = [] }),
@@ -79,6 +84,8 @@ internal static partial class TimelinePage
             Notes = WithOutline(all.Notes, note => note.At >= from, note => note.Kind == Timeline.Note.Fault),
             Flushes = [.. all.Flushes.Where(flush => flush.At >= from)],
         };
+
+        bool IsDecisive(Timeline.Message each) => decisive.Contains(each.Sent) || decisive.Contains(each.Arrived);
 
         static T[] WithOutline<T>(IReadOnlyList<T> items, Func<T, bool> isDetail, Func<T, bool> isOutline) =>
             [.. items.Where(item => !isDetail(item) && isOutline(item)).Take(OutlineMost), .. items.Where(isDetail)];

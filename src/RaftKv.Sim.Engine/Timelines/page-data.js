@@ -15,14 +15,15 @@ const inLane = (items, lane) => items.filter(item => item.lane === lane);
 const ruler = document.createElement('canvas').getContext('2d');
 function widthOf(text, font = '12px') {
   ruler.font = `${font} system-ui, sans-serif`;
-  return ruler.measureText(text).width;
+  return ruler.measureText(withEscapes(text)).width;
 }
 
 // The events, each once and in order. The arrow keys and the list step through them.
 
+const fates = {lost: 'lost', underway: 'in flight at the failure'};
 const events = [
-  ...run.messages.map(m => ({at: m.arrived, kind: m.kind, message: m,
-    text: `${run.lanes[m.from] ?? '?'} → ${run.lanes[m.to]}  ${m.text}  (sent at ${seconds(m.sent)})`})),
+  ...[...run.messages, ...run.undelivered].map(m => ({at: fates[m.kind] ? m.sent : m.arrived, kind: m.kind, message: m,
+    text: `${run.lanes[m.from]} → ${run.lanes[m.to]}  ${m.text}  (${fates[m.kind] ?? `sent at ${seconds(m.sent)}`})`})),
   ...run.logs.filter(change => change.entries.length).map(c => ({at: c.at, kind: 'log', text: describeChange(c)})),
   ...run.states.map(s => ({at: s.at, kind: 'state', text: `${run.lanes[s.lane]}  ${s.text}`})),
   ...run.operations.map(o => ({at: o.from, kind: 'operation', operation: o, isWrong: o.isWrong,
@@ -42,10 +43,10 @@ function describeChange({lane, entries}) {
 }
 
 const isCluster = run.states.some(state => roles.has(state.role));
-const hiddenKinds = new Set(['beat', 'lost', ...isCluster ? ['note'] : []]);
-const isDrawn = event => !hiddenKinds.has(event.kind);
-// Even a heartbeat matters if the run fails when it arrives.
-const isFatal = event => Boolean(run.violation && event.message) && event.at === run.end;
+const hiddenKinds = new Set(['beat', ...isCluster ? ['note'] : []]);
+const decisiveTimes = new Set(run.decisiveTimes);
+const isDecisive = ({message: m}) => Boolean(m) && (decisiveTimes.has(m.sent) || decisiveTimes.has(m.arrived));
+const isDrawn = event => !hiddenKinds.has(event.kind) || (event.kind === 'beat' && isDecisive(event));
 // Log lines crowd the picture, but they explain the list.
-const isListed = event => event.kind === 'note' || isDrawn(event) || isFatal(event);
+const isListed = event => event.kind === 'note' || isDrawn(event);
 let from = 0, to = 1, chosen = events.at(-1);

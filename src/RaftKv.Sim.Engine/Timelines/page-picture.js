@@ -78,11 +78,14 @@ function draw() {
     add('line', {class: 'grid', x1: names, x2: width, y1: top + bandHeight / 2, y2: top + bandHeight / 2});
   for (const event of events) {
     const m = event.message;
-    if (!m || m.arrived < from || m.sent > to || m.from < 0 || !isDrawn(event)) continue;
+    if (!m || m.arrived < from || m.sent > to || !isDrawn(event)) continue;
     const [sender, receiver] = [lanes[m.from], lanes[m.to]], isDownward = m.from < m.to;
     const ends = {x1: x(m.sent), y1: isDownward ? edge(m.from, m.sent) : sender.top,
       x2: x(m.arrived), y2: isDownward ? receiver.top : edge(m.to, m.arrived)};
-    add('line', {class: classOf(`message ${event.kind}`, event), ...arrow, ...ends});
+    // A message that does not arrive ends in the gap before its receiver, where no band hides its tip.
+    if (fates[m.kind]) ends.y2 += isDownward ? -9 : 9;
+    const name = `message ${event.kind}${isDecisive(event) ? ' decisive' : ''}`;
+    add('line', {class: classOf(name, event), ...arrowOf(event.kind), ...ends});
     add('line', {class: 'hit', ...ends}).event = event;
   }
   if (isInView(chosen.at) && chosen.kind !== 'failure')
@@ -118,13 +121,13 @@ const marks = {
   flush: (x, y) => ['rect', {x: x - 1, y, width: 2, height: 4}],
   note: (x, y) => ['circle', {cx: x, cy: y - 1, r: 2.5}],
   fault: (x, y) => ['path', {d: `M${x} ${y - 7}l5 5l-5 5l-5 -5z`}],
-  lost: (x, y) => ['path', {d: `M${x - 3} ${y - 6}l6 6m0 -6l-6 6`}],
 };
-const arrow = {'marker-start': 'url(#tail)', 'marker-end': 'url(#head)'};
+const arrowOf = kind => ({'marker-start': 'url(#tail)', 'marker-end': kind === 'lost' ? 'url(#cross)' : 'url(#head)'});
 const marker = (id, refX, content) => shape('marker',
   {id, refX, refY: 4, markerWidth: 8, markerHeight: 8, markerUnits: 'userSpaceOnUse', orient: 'auto'}, content);
 const markers = shape('defs', {},
   marker('head', 8, shape('path', {d: 'M1 1L8 4L1 7z', fill: 'context-stroke'})),
+  marker('cross', 4, shape('path', {d: 'M0 0L8 8M8 0L0 8', stroke: 'context-stroke', 'stroke-width': 2})),
   marker('tail', 2, shape('circle', {cx: 4, cy: 4, r: 2, fill: 'context-stroke'})));
 
 // The legend. It names only what this run has. A checkbox hides a kind of event.
@@ -132,7 +135,8 @@ const markers = shape('defs', {},
 function legend() {
   const sample = made => shape('svg', {width: 24, height: 14, 'aria-hidden': true}, made);
   const block = name => sample(shape('rect', {class: name, x: 1, y: 1, width: 22, height: 12, rx: 2}));
-  const line = kind => sample(shape('line', {class: `message ${kind}`, x1: 1, x2: 23, y1: 7, y2: 7, ...arrow}));
+  const line = kind =>
+    sample(shape('line', {class: `message ${kind}`, x1: 1, x2: 20, y1: 7, y2: 7, ...arrowOf(kind)}));
   const mark = kind => {
     const [name, attributes] = marks[kind](12, kind === 'flush' ? 5 : 9);
     return sample(shape(name, {class: kind, ...attributes}));
@@ -157,8 +161,10 @@ function legend() {
     ...run.legend.map(({kind, name}) => [kind, kind, line(kind), name]),
     ['client', 'clients', line('client'), 'client messages'],
     ['beat', 'heartbeats', line('beat'), 'heartbeats'],
+    ['lost', 'losses', line('lost'), 'lost messages'],
+    ['underway', 'underway', line('underway'), 'in flight at the failure'],
     ['flush', 'flushes', mark('flush'), 'disk flushes'], ['fault', 'faults', mark('fault'), 'other faults'],
-    ['lost', 'losses', mark('lost'), 'lost messages'], ['note', 'notes', mark('note'), 'log lines'],
+    ['note', 'notes', mark('note'), 'log lines'],
   ].filter(([kind]) => kinds.has(kind)).map(([kind, id, picture, text]) => {
     const box = html('input', {type: 'checkbox', id});
     box.checked = !hiddenKinds.has(kind);

@@ -18,9 +18,27 @@ export function shape(name, attributes, ...children) {
 
 export function fill(made, attributes, children = []) {
   for (const key in attributes) made.setAttribute(key, attributes[key]);
-  made.append(...children);
+  made.append(...children.flatMap(child => typeof child === 'string' ? exactly(child, made) : child));
   return made;
 }
+
+export const showText = (element, text) => element.replaceChildren(...exactly(text, element));
+
+// Users' keys and values appear exactly as they are, by the rules of PageText.cs. Line breaks stay.
+const invisible = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\n\u200C\u200D\u{10000}-\u{10FFFF}]]/gv;
+const rightToLeft = /[\u0590-\u08FF\uFB1D-\uFDFF\uFE70-\uFEFC\u{10800}-\u{10FFF}\u{1E800}-\u{1EFFF}]/v.source;
+const rightToLeftWords = new RegExp(`(${rightToLeft}(?:[ \u200C\u200D]*${rightToLeft})*)`, 'v');
+
+export const withEscapes = text => text.replace(invisible, character => {
+  const code = character.charCodeAt(0).toString(16).toUpperCase();
+  return code.length <= 2 ? `\\x${code.padStart(2, '0')}` : `\\u${code.padStart(4, '0')}`;
+});
+
+const exactly = (text, parent) => withEscapes(text).split(rightToLeftWords).map((part, position) => {
+  if (position % 2 === 0) return part;
+  const isolated = parent instanceof SVGElement ? shape('tspan', {class: 'isolated'}) : html('bdi', {});
+  return Object.assign(isolated, {textContent: part});
+});
 
 // The states that begin a band. A band lasts while the role and the term stay the same.
 export const bandsOf = states =>

@@ -32,7 +32,7 @@ function zoom(factor, at = chosen.at >= from && chosen.at <= to ? chosen.at : (f
 function choose(event) {
   if (!event) return;
   chosen = event;
-  byId('detail').textContent = `${seconds(event.at)}  ${event.text}`;
+  showText(byId('detail'), `${seconds(event.at)}  ${event.text}`);
   if (event.at < from || event.at > to) look(event.at - (to - from) / 2, event.at + (to - from) / 2);
   else draw();
   showLogs();
@@ -107,7 +107,7 @@ document.addEventListener('pointerover', ({target, clientX, clientY}) => {
   const text = target.event ? `${seconds(target.event.at)}  ${target.event.text}` : target.tip;
   tip.hidden = !text;
   if (!text) return;
-  tip.textContent = text;
+  showText(tip, text);
   tip.style.left = '0';
   tip.style.left = `${Math.max(0, Math.min(clientX + 10, innerWidth - tip.offsetWidth - 20))}px`;
   tip.style.top = `${clientY + 16 + tip.offsetHeight > innerHeight ? clientY - tip.offsetHeight - 8 : clientY + 16}px`;

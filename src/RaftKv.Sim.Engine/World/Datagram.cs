@@ -17,6 +17,7 @@ internal sealed class Datagram(
         new(scheduler.NowTicks, receiver.Name, TraceKind.Deliver, $"from {sender}, {Text}")
         {
             SentTicks = _sentTicks,
+            Peer = sender.Name,
         };
 
     private string Text => MessageText.Of(message);
@@ -128,10 +129,12 @@ internal sealed class Datagram(
     {
         sender.Fabric.CountDelivery(bytes: 0);
         var size = isHeartbeat ? TraceLine.HeartbeatSize : 0;
-        scheduler.Record(receiver.Loop, TraceKind.Deliver, link.To, size, $"from {sender}, {Text}", _sentTicks);
+        scheduler.Record(
+            receiver.Loop, TraceKind.Deliver, link.To, size, $"from {sender}, {Text}", _sentTicks, sender.Name);
         if (_watched is null || sender.Fabric.Sent!.Check(_watched))
             receiver.Receive(sender, message);
     }
 
-    private void Lose() => scheduler.Record(sender.Loop, TraceKind.Lose, link.To, 0, $"to {receiver}, {Text}");
+    private void Lose() => scheduler.Record(
+        sender.Loop, TraceKind.Lose, link.To, 0, $"to {receiver}, {Text}", _sentTicks, receiver.Name);
 }

@@ -26,6 +26,6 @@ internal static class MessagesInFlight
     {
         var (from, to) = packet.Target.Route;
         var text = $"from {from}, {packet} {network.Describe(packet.Bytes)}";
-        return new(packet.SentTicks, to, TraceKind.Deliver, text) { SentTicks = packet.SentTicks };
+        return new(packet.SentTicks, to, TraceKind.Deliver, text) { SentTicks = packet.SentTicks, Peer = from };
     }
 }

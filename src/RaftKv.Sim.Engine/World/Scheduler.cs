@@ -131,7 +131,8 @@ internal sealed class Scheduler(Trace trace)
         long first,
         long second,
         [System.Runtime.CompilerServices.InterpolatedStringHandlerArgument("")] ref TraceText text,
-        long sentTicks = 0)
+        long sentTicks = 0,
+        string? peer = null)
     {
         Trace.Hash.Add(NowTicks, ((long)kind << 32) | (uint)(loop?.Index ?? -1), first, second);
         Faults.AddLine(kind, first, second);
@@ -141,6 +142,7 @@ internal sealed class Scheduler(Trace trace)
                 First = first,
                 Second = second,
                 SentTicks = sentTicks,
+                Peer = peer,
             });
     }
 

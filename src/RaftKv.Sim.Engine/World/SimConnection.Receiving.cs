@@ -148,7 +148,8 @@ internal sealed partial class SimConnection
             _outgoing.To,
             packet.Bytes.Length,
             $"from {_peer._owner}, {packet} {description}",
-            packet.SentTicks);
+            packet.SentTicks,
+            _peer._owner.Loop.Name);
         Scheduler.Trace.Hash.Add(packet.Bytes);
     }
 

@@ -113,7 +113,8 @@ internal sealed partial class SimConnection
     private void Lose(Packet packet)
     {
         Scheduler.Record(
-            _owner.Loop, TraceKind.Lose, _outgoing.To, packet.Bytes.Length, $"to {RemoteAddress}, {packet}");
+            _owner.Loop, TraceKind.Lose, _outgoing.To, packet.Bytes.Length, $"to {RemoteAddress}, {packet}",
+            packet.SentTicks, _peer._owner.Loop.Name);
         if (packet.Sequence < _holeAt && Tcp?.Retransmits(packet) == true)
             return;
         if (packet.Kind == PacketKind.Reset && _fabric.Options.NoticesLostResets && _peer._bufferedBytes > 0)

@@ -21,8 +21,11 @@ internal readonly record struct TraceLine(long TimeTicks, string? Node, TraceKin
     /// <summary>The second number in the trace hash.</summary>
     public long Second { get; init; }
 
-    /// <summary>For a delivered message: the time when it was sent.</summary>
+    /// <summary>For a delivered or lost message: the time when it was sent.</summary>
     public long SentTicks { get; init; }
+
+    /// <summary>The sender of a delivered message, or the receiver of a lost one.</summary>
+    public string? Peer { get; init; }
 
     /// <summary>The number of the scheduler's event that caused this line, from 0.</summary>
     public long Event { get; init; }

@@ -38,10 +38,11 @@ internal sealed class CoreTrace(Scheduler scheduler, int servers, Queue<Incident
 
     public void Delivered(in Message message, int sentAt) => scheduler.Record(
         LoopOf(message.To), TraceKind.Deliver, message.From.Value, message.Number, $"from {message.From}, {message}",
-        sentAt * TimeSpan.TicksPerMillisecond);
+        sentAt * TimeSpan.TicksPerMillisecond, $"{message.From}");
 
     public void Lost(in Message message) => scheduler.Record(
-        LoopOf(message.From), TraceKind.Lose, message.To.Value, message.Number, $"to {message.To}, {message}");
+        LoopOf(message.From), TraceKind.Lose, message.To.Value, message.Number, $"to {message.To}, {message}",
+        scheduler.NowTicks, $"{message.To}");
 
     public void Show(Raft raft)
     {

@@ -23,7 +23,8 @@ public sealed class TimelineTests
     public void Every_message_has_a_sender_a_receiver_and_a_latency()
     {
         Assert.NotEmpty(_timeline.Messages);
-        Assert.All(_timeline.Messages, message =>
+        Assert.NotEmpty(_timeline.Undelivered);
+        Assert.All(_timeline.Messages.Concat(_timeline.Undelivered), message =>
         {
             Assert.InRange(message.From, 0, _timeline.Lanes.Count - 1);
             Assert.InRange(message.To, 0, _timeline.Lanes.Count - 1);
@@ -113,12 +114,15 @@ public sealed class TimelineTests
         {
             States = [.. _timeline.States.SelectMany(state => Enumerable.Repeat(state, 200))],
             Spans = [new(0, 1, 2, "paused", "the first incident")],
+            Undelivered = [new(0, 1, 1, 1, Timeline.Message.Lost, "the needed loss")],
+            DecisiveTimes = [1],
             Sections = [new("Long", "", [.. Enumerable.Repeat(new string('x', 100), 20_000)])],
         });
 
         Assert.InRange(Encoding.UTF8.GetByteCount(page), 10_000, 1_000_000);
         Assert.Matches(@"<h1>Seed 3, with details from [\d.]+ s on</h1>", page);
         Assert.Contains("the first incident", page, StringComparison.Ordinal);
+        Assert.Contains("the needed loss", page, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -137,7 +141,7 @@ public sealed class TimelineTests
             Assert.Contains("What it takes", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Contains("<h1>Seed 3, reduced to a smaller run", File.ReadAllText(page), StringComparison.Ordinal);
             // Every future elects a leader.
-            Assert.Contains(CauseText.NoDecidingEvent, File.ReadAllText(page), StringComparison.Ordinal);
+            Assert.Contains("It was likely from the start.", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Contains("<svg id='curve'", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.DoesNotContain("the unchanged seed", File.ReadAllText(page), StringComparison.Ordinal);
             Assert.Equal(
@@ -150,6 +154,18 @@ public sealed class TimelineTests
         }
 
         static bool HasLeader(SeedResult result) => result.Elections > 0;
+    }
+
+    [Fact]
+    public void A_failure_that_no_other_future_has_was_not_likely_from_the_start()
+    {
+        var brief = Clusters.Brief(3, TimeSpan.FromMilliseconds(100));
+        var runs = 0;
+        var finder = CauseFinder.Of(brief, _ => runs++ == 0)!;
+
+        Assert.Null(finder.Find());
+
+        Assert.DoesNotContain("from the start", CauseText.NoDecidingEvent(finder), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -5,6 +5,7 @@ using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Timelines;
+using RaftKv.Sim.World;
 using Xunit;
 
 namespace RaftKv.SystemTests.Sim;
@@ -169,10 +170,81 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
             .Average(part => int.Parse(part.Value, CultureInfo.InvariantCulture));
     }
 
+    [BrowserFact]
+    public async Task A_lost_message_and_one_in_flight_have_arrows_that_nothing_covers()
+    {
+        await using var page = await ShowAsync(Timeline.Of(new Letters().ScheduleOf(1).Run(TextWriter.Null)));
+        await page.Keyboard.PressAsync("a");
+
+        Assert.Single(await TextsAsync(page, "#view .message.lost"));
+        Assert.Single(await TextsAsync(page, "#view .message.underway"));
+        var tips = await page.EvaluateExpressionAsync<string[]>("""
+            [...document.querySelectorAll('#view .message:is(.lost, .underway)')].map(arrow => {
+              const {x, y} = arrow.getPointAtLength(arrow.getTotalLength() - 1).matrixTransform(arrow.getScreenCTM());
+              return document.elementFromPoint(x - 3, y).event.text;
+            })
+            """);
+        Assert.Equal(["a → b  lost letter  (lost)", "a → b  last letter  (in flight at the failure)"], tips);
+    }
+
+    [BrowserFact]
+    public async Task A_heartbeat_is_drawn_if_an_incident_hits_it()
+    {
+        var result = new Letters().ScheduleOf(1).Run(TextWriter.Null) with { Servers = ["a", "b"] };
+        await using var page = await ShowAsync(Timeline.Of(result, [new(default, TimeSpan.TicksPerSecond)]));
+
+        await page.Keyboard.PressAsync("a");
+
+        Assert.Single(await TextsAsync(page, "#view .message.beat"));
+    }
+
+    [BrowserFact]
+    public async Task Keys_and_values_appear_exactly_as_they_are()
+    {
+        const string Text = "put مفتاح = \"1  2\0\" [20, 30]";
+        const string Shown = "put مفتاح = \"1  2\\x00\" [20, 30]";
+        await using var page = await ShowAsync(_timeline with
+        {
+            Violation = Text,
+            Sections = [new("Section", Text, [Text])],
+            States = [new(0, 0, "Leader", 1, 1, "", [new(1, 1, Text)])],
+            Operations = [new(1, 0, _timeline.End, Text, "done", IsWrong: true)],
+        });
+        await page.HoverAsync("#logs td.entry");
+
+        foreach (var part in new[] { "#violation", ".sections p", ".sections pre", "#detail", "#contents", "#tip" })
+            Assert.EndsWith(Shown, Assert.Single(await page.RenderedAsync(part)), StringComparison.Ordinal);
+        Assert.Equal([Shown], await TextsAsync(page, "#view .label.wrong"));
+        await page.AssertLeftToRightAsync("p, pre, li, #tip, #view .label");
+    }
+
     private static Task<string[]> TextsAsync(IPage page, string selector) => page.EvaluateFunctionAsync<string[]>(
         "selector => [...document.querySelectorAll(selector)].map(each => each.textContent)", selector);
 
     private static async Task<string> ChosenAsync(IPage page) => (await TextsAsync(page, "#detail")).Single();
 
     private Task<IPage> ShowAsync(Timeline timeline) => browser.ShowAsync(TimelinePage.Of(timeline), _problems);
+
+    private sealed record LettersSettings : ScenarioSettings;
+
+    /// <summary>Sends two heartbeats, loses a letter, and fails while another one travels.</summary>
+    private sealed class Letters : Scenario<LettersSettings>
+    {
+        protected override LettersSettings Draw(IDecisions choose) => new() { Faults = new() };
+
+        protected override void Run(ScenarioRun run, LettersSettings settings)
+        {
+            var (sender, receiver) = (run.World.AddNode("a", _ => { }), run.World.AddNode("b", _ => { }));
+            receiver.MessageHandler = (_, _) => { };
+            sender.Start();
+            receiver.Start();
+            run.World.After(TimeSpan.FromSeconds(3) + TimeSpan.FromTicks(10), () => run.Fail("letters arrive", "no"));
+            foreach (var text in (string[])["beat", "beat", "lost letter", "last letter"])
+            {
+                run.World.Network.Link(sender.Index, receiver.Index).IsUp = text != "lost letter";
+                sender.Post(() => sender.Send(receiver, text, isHeartbeat: text == "beat"));
+                run.World.RunFor(TimeSpan.FromSeconds(1));
+            }
+        }
+    }
 }
