@@ -106,7 +106,11 @@ internal sealed record CutLinks(TimeSpan At, IReadOnlyList<string> Down);
 /// <param name="To">The receiver.</param>
 /// <param name="Content">What it says.</param>
 /// <param name="IsLost">Whether the receiver never gets it.</param>
-internal sealed record Flight(TimeSpan At, TimeSpan Due, string From, string To, MessageText Content, bool IsLost);
+internal sealed record Flight(TimeSpan At, TimeSpan Due, string From, string To, MessageText Content, bool IsLost)
+{
+    /// <summary>Whether it is lost as it leaves, so that the user cannot drop it.</summary>
+    public bool IsLostAtOnce { get; init; }
+}
 
 /// <summary>What a sentence is about. The page gives each topic a colour.</summary>
 internal enum Topic

@@ -80,7 +80,7 @@ internal sealed class FilmRecorder
         while (reader.TryRead(ref bytes, out var frame))
         {
             if (TextOf(frame) is { } text)
-                _film.Messages.Add(new Flight(sent, due, from, to, text, isLost));
+                _film.Messages.Add(new(sent, due, from, to, text, isLost) { IsLostAtOnce = packet.DueTicks is null });
         }
     }
 
@@ -110,9 +110,10 @@ internal sealed class FilmRecorder
         var lines = result.Trace.TakeWhile(line => line.Kind != TraceKind.Failure).ToList();
         foreach (var start in lines.Where(line => line.Kind == TraceKind.Start && !result.Servers.Contains(line.Node)))
             _film.Clients.TryAdd(start.Node!, [new ClientFrame(new TimeSpan(start.TimeTicks))]);
+        var ofTrace = new TraceNarrator(_film);
+        lines.ForEach(ofTrace.Observe);
         // A fault or a call comes before its effects at the same time.
-        var sentences = lines.Select(new TraceNarrator(_film).SentenceOf).OfType<Sentence>()
-            .Concat(_narrator.Sentences);
+        var sentences = ofTrace.Sentences.Concat(_narrator.Sentences);
         _film.Sentences.AddRange(sentences.Distinct().OrderBy(sentence => sentence.At));
         _film.Result = result;
         return _film;

@@ -34,9 +34,9 @@ internal sealed record MessageText(string Kind, string Name, string Label, Order
         MessageKind.SnapshotReply => Reply(
             "snapshot", "InstallSnapshot", message.SnapshotReply.Installed ? "installed" : "received",
             new() { ["term"] = message.Term.Value }),
-        MessageKind.ReadIndex => new("client", "ReadIndex", "commitIndex?", new() { ["term"] = message.Term.Value }),
+        MessageKind.ReadIndex => new("read", "ReadIndex", "commitIndex?", new() { ["term"] = message.Term.Value }),
         MessageKind.ReadIndexReply => Reply(
-            "client", "ReadIndex", "commitIndex",
+            "read", "ReadIndex", "commitIndex",
             new() { ["term"] = message.Term.Value, ["commitIndex"] = message.ReadIndexReply.Index.Value }),
         _ => new("vote", $"{message.Kind}", $"{message.Kind}", new() { ["term"] = message.Term.Value }),
     };

@@ -16,8 +16,10 @@ internal sealed class PlayApi(Schedule opened)
 {
     private const int MostActions = 1000;
 
-    /// <summary>The name of free play with five servers, in place of a lesson's.</summary>
+    // The names of the runs that every play can open, in place of a lesson's.
+    private const string ThreeServers = "three-servers";
     private const string FiveServers = "five-servers";
+    private const string SeedPrefix = "seed-";
 
     private static readonly TimeSpan _longestRun = TimeSpan.FromMinutes(10);
 
@@ -30,6 +32,10 @@ internal sealed class PlayApi(Schedule opened)
     };
 
     private readonly Dictionary<string, Lesson.Performance> _performances = [];
+
+    /// <summary>The name of a run that differs from the opened one only in its actions; empty if none does.</summary>
+    private string Origin => field ??= new[] { $"{SeedPrefix}{opened.Seed}", ThreeServers, FiveServers }
+        .FirstOrDefault(name => WithoutActions(PerformanceOf(name).Schedule) == WithoutActions(opened), "");
 
     /// <summary>Returns a run with its film, as JSON.</summary>
     /// <exception cref="InvalidDataException">The request is wrong. The message is for the user.</exception>
@@ -64,7 +70,10 @@ internal sealed class PlayApi(Schedule opened)
         var failedAt = result.FailedAtTicks is { } ticks ? new TimeSpan(ticks) : (TimeSpan?)null;
         var run = new
         {
-            Title = opened.IsOpenEnded ? "Free play" : $"Seed {opened.Seed}",
+            OpenedTitle = opened.IsOpenEnded ? "Free play" : opened.Title,
+            Title = schedule.IsOpenEnded ? $"Free play with {settings.Nodes} servers" : schedule.Title,
+            Origin = request.Lesson is null ? Origin : null,
+            schedule.IsOpenEnded,
             Lessons = Lesson.All.Select(each => new { each.Name, each.Title, each.Paper, each.Exercise, each.Answer }),
             Captions = request.Lesson is { } name ? PerformanceOf(name).Captions : [],
             schedule.Actions,
@@ -84,6 +93,15 @@ internal sealed class PlayApi(Schedule opened)
         };
         return JsonSerializer.Serialize(run, _json);
     }
+
+    /// <summary>A schedule as text, because its lists do not compare by their items.</summary>
+    private static string WithoutActions(Schedule schedule) => JsonSerializer.Serialize(
+        new object?[]
+        {
+            schedule.Seed, schedule.Noise, schedule.Until, schedule.Plan,
+            schedule.With([], schedule.IsOpenEnded ? TimeSpan.Zero : schedule.Settings.Faults.Duration).Settings,
+        },
+        ScheduleJson.Options);
 
     private static void RequireLimits(Schedule schedule)
     {
@@ -124,8 +142,11 @@ internal sealed class PlayApi(Schedule opened)
 
     private Lesson.Performance PerformanceOf(string name)
     {
-        if (name == FiveServers)
-            return new Lesson.Performance(Playground.FiveServers, []);
+        if (name is ThreeServers or FiveServers)
+            return new(name == ThreeServers ? Playground.Empty : Playground.FiveServers, []);
+        if (name.StartsWith(SeedPrefix, StringComparison.Ordinal)
+            && ulong.TryParse(name.AsSpan(SeedPrefix.Length), CultureInfo.InvariantCulture, out var seed))
+            return new(Schedule.Of(seed), []);
         if (_performances.TryGetValue(name, out var known))
             return known;
         var lesson = Lesson.All.FirstOrDefault(each => each.Name == name)
@@ -135,7 +156,7 @@ internal sealed class PlayApi(Schedule opened)
     }
 
     /// <summary>Names a run.</summary>
-    /// <param name="Lesson">The name of a lesson; null: the run of the command line.</param>
+    /// <param name="Lesson">The name of a lesson, of free play or of a seed; null: the run of the command line.</param>
     /// <param name="Actions">The actions in place of those of that run; null: it stays as it is.</param>
     /// <param name="Duration">With actions, the length of a run that is open-ended.</param>
     private sealed record Request(string? Lesson, IReadOnlyList<UserAction?>? Actions, TimeSpan Duration);

@@ -6,13 +6,19 @@ namespace RaftKv.Sim.Play;
 /// <summary>Turns the lines of a trace about faults and clients into sentences and clients' frames.</summary>
 internal sealed partial class TraceNarrator(Film film)
 {
-    private readonly HashSet<string> _openReads = [];
-    private readonly Dictionary<string, string> _calls = [];
+    private readonly List<TraceLine> _reads = [];
+    private readonly Dictionary<string, TraceLine> _lastDeliveries = [];
+    private readonly Dictionary<string, (string Text, long Ticks)> _calls = [];
 
-    /// <returns>Null if the line is about something else.</returns>
-    public Sentence? SentenceOf(TraceLine line)
+    public List<Sentence> Sentences { get; } = [];
+
+    public void Observe(TraceLine line)
     {
         var host = line.Node;
+        if (line.Kind == TraceKind.Read)
+            _reads.Add(line);
+        if (line.Kind == TraceKind.Deliver && host is not null)
+            _lastDeliveries[host] = line;
         var (topic, text) = line.Kind switch
         {
             TraceKind.Crash when line.Second == 1 =>
@@ -24,17 +30,11 @@ internal sealed partial class TraceNarrator(Film film)
             TraceKind.CutOff => (Topic.Fault, $"{line.Text}: its links work again."),
             TraceKind.Fault or TraceKind.Partition or TraceKind.Membership =>
                 (Topic.Fault, $"{Capitalized(line.Text)}."),
-            // Servers also read for themselves.
-            TraceKind.Read when _openReads.Count == 0 => (Topic.Client, null),
-            TraceKind.Read when line.Second == 1 => (Topic.Client,
-                $"{host} may answer a read without asking the others: it believes that there is no newer leader."),
-            TraceKind.Read =>
-                (Topic.Client,
-                    $"A majority has confirmed the leader since a read reached {host}, so that read is safe."),
             TraceKind.Client => (Topic.Client, OfClient(line)),
             _ => (Topic.Fault, null),
         };
-        return text is null ? null : new Sentence(new TimeSpan(line.TimeTicks), topic, text);
+        if (text is not null)
+            Say(line, topic, text);
     }
 
     private string OfClient(TraceLine line)
@@ -46,25 +46,47 @@ internal sealed partial class TraceNarrator(Film film)
         var verb = parts.Groups["verb"].Value;
         if (verb is not ("calls" or "done" or "fails" or "lost"))
             return $"{client}: {line.Text}.";
-        if (verb == "calls" && line.Text.Contains("ReadIndex", StringComparison.Ordinal))
-            _openReads.Add(id);
-        else
-            _openReads.Remove(id);
 
         if (verb == "calls")
-            _calls[id] = what;
-        var call = _calls.GetValueOrDefault(id, what);
-        var answer = what == call ? "ok" : ValueRead().Replace(what, "$1");
+            _calls[id] = (what, line.TimeTicks);
+        var (call, calledTicks) = _calls.GetValueOrDefault(id, (what, line.TimeTicks));
+        if (verb == "done" && ByReadIndex().IsMatch(line.Text))
+            ExplainRead(client, calledTicks);
+        var answer = what == call ? "ok" : ValueRead(call, what) ?? what;
+        // The user's client cancels a call at its deadline.
+        var failure = what == $"{call}: The operation was canceled" ? $"{call}. No answer came in time" : what;
         var (outcome, sentence) = verb switch
         {
             "calls" => (null, $"{client} asks: {call}."),
             "done" => ($"answer: {answer}", $"{client} has its answer to {call}: {answer}."),
-            "fails" => ("failed", $"{client} gives up, without any effect: {what}."),
-            _ => ("outcome unknown", $"{client} gives up, and will never know the outcome: {what}."),
+            "fails" => ("failed", $"{client} gives up, without any effect: {failure}."),
+            _ => ("outcome unknown", $"{client} gives up, and will never know the outcome: {failure}."),
         };
         film.Clients.GetValueOrDefault(client)?.Add(new ClientFrame(new TimeSpan(line.TimeTicks), call, outcome));
         return sentence;
     }
+
+    /// <summary>Servers also read for themselves, so only the last read before an answer gets a sentence.</summary>
+    private void ExplainRead(string client, long calledTicks)
+    {
+        var answer = _lastDeliveries.GetValueOrDefault(client);
+        var read = _reads.FindLast(each => each.Node == answer.Peer && each.TimeTicks <= answer.SentTicks);
+        if (read.Node is not { } host || read.TimeTicks < calledTicks)
+            return;
+        Say(read, Topic.Client, read.Second == 1
+            ? $"{host} may answer a read without asking the others: it believes that there is no newer leader."
+            : $"A majority has confirmed the leader since a read reached {host}, so that read is safe.");
+    }
+
+    private void Say(TraceLine line, Topic topic, string text) =>
+        Sentences.Add(new Sentence(new TimeSpan(line.TimeTicks), topic, text));
+
+    /// <summary>The value in <c>read "1" from x</c>, if the call was <c>get x</c>; otherwise null.</summary>
+    private static string? ValueRead(string call, string answer) =>
+        call.Split(' ', 2) is ["get", var key] && answer.Split(' ', 2) is ["read", var rest]
+        && rest.EndsWith($" from {key}", StringComparison.Ordinal)
+            ? rest[..^$" from {key}".Length]
+            : null;
 
     /// <summary>The names of hosts, such as n1, keep their small letter.</summary>
     private static string Capitalized(string text) =>
@@ -74,6 +96,6 @@ internal sealed partial class TraceNarrator(Film film)
     [GeneratedRegex(@"^(?<verb>\w+) +(?<call>[^\s:]+):? (?<what>.*?)( by ReadIndex)?(, called at [\d.]+ s)?\.?\z")]
     private static partial Regex Call();
 
-    [GeneratedRegex(@"^read ("".*""|nothing) from .*")]
-    private static partial Regex ValueRead();
+    [GeneratedRegex(@" ReadIndex, called at [\d.]+ s\z")]
+    private static partial Regex ByReadIndex();
 }

@@ -26,9 +26,9 @@ internal static partial class HistoryText
         _ => "stale",
     };
 
-    /// <summary>Long values consist of blanks for the most part.</summary>
+    /// <summary>Long values consist of blanks for the most part. A value from <c>play</c> has 40 at most.</summary>
     public static string WithoutPadding(string text) => Blanks().Replace(text, " ");
 
-    [GeneratedRegex(" {2,}")]
+    [GeneratedRegex(" {41,}")]
     private static partial Regex Blanks();
 }

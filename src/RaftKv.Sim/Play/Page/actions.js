@@ -1,7 +1,7 @@
 // The buttons with which the user acts on the cluster.
 
 import {byId} from './page-shared.js';
-import {isDown} from './film.js';
+import {hasTimer, isDown} from './film.js';
 import {setText} from './panels.js';
 
 const isCount = text => /^\d{1,9}$/.test(text);
@@ -13,7 +13,6 @@ export function drawActions(scene, user) {
   const others = scene.servers.filter(each => each !== server);
   const isCutOff = others.length > 0 && others.every(other => scene.isCut(host, other.name));
   const isPaused = server.condition === 'Paused';
-  const hasTimer = server.condition === 'Running' && server.role !== 'Leader';
   const isMember = server.membership !== '';
 
   function offer(id, words, kind, details = {host}) {
@@ -29,7 +28,7 @@ export function drawActions(scene, user) {
   offer('crash', isDown(server) ? 'Start' : 'Crash', isDown(server) ? 'Start' : 'Crash');
   offer('cut-power', 'Cut power', !isDown(server) && 'CutPower');
   offer('pause', isPaused ? 'Resume' : 'Pause', !isDown(server) && (isPaused ? 'Resume' : 'Pause'));
-  offer('time-out', 'Time out', hasTimer && 'TimeOut');
+  offer('time-out', 'Time out', server.condition === 'Running' && hasTimer(server) && 'TimeOut');
   if (isMember) offer('membership', 'Promote', scene.leader && server.membership === 'Learner' && 'Promote');
   else offer('membership', 'Add', scene.leader && 'Add');
   offer('remove', 'Remove', scene.leader && isMember && 'Remove');
@@ -49,9 +48,10 @@ export function connectClient(user) {
   const value = byId('value');
   byId('client').onsubmit = event => {
     event.preventDefault();
-    user.act({kind: 'Write', key: key.value, value: value.value});
+    const written = value.value;
+    user.act({kind: 'Write', key: key.value, value: written}, () => value.value = written);
     // Different values show which write a server has.
-    if (isCount(value.value)) value.value = Number(value.value) + 1;
+    if (isCount(written)) value.value = Number(written) + 1;
   };
   byId('read').onclick = () => user.act({kind: 'Read', key: key.value});
   byId('read-there').onclick = () => user.act({kind: 'Read', key: key.value, host: user.chosen});

@@ -1,25 +1,34 @@
-// The address keeps the run, so that a reload loses nothing: #LESSON?at=TIME&actions=JSON.
+// The address keeps the run, so that a reload loses nothing:
+// #LESSON?hash=TRACE_HASH&origin=RUN&at=TIME&duration=TIME&actions=JSON
+// The run of the command line has no name. Its origin is a run that any `play` can open, and its actions do the rest.
 
-// Returns the lesson's name, and the time and the actions if the address has them.
+const hashOf = run => run.traceHash.slice(0, 12);
+
+// Returns the lesson's name, the other parts that the address has, and a test for its run.
 export function readAddress() {
   const [lesson, query] = location.hash.slice(1).split('?');
   const parts = new URLSearchParams(query);
   const damaged = new Error('The address is damaged or incomplete, so its run cannot be opened.');
-  const at = parts.has('at') ? Number(parts.get('at')) : null;
+  const [at, duration] = ['at', 'duration'].map(name => parts.has(name) ? Number(parts.get(name)) : null);
   let actions;
   try {
     actions = JSON.parse(parts.get('actions'));
   } catch {
     throw damaged;
   }
-  if (at !== null && !(Number.isSafeInteger(at) && at >= 0)) throw damaged;
+  if (query && !parts.has('hash')) throw damaged;
+  if ([at, duration].some(time => time !== null && !(Number.isSafeInteger(time) && time >= 0))) throw damaged;
   if (actions !== null && !(Array.isArray(actions) && actions.every(each => each?.at >= 0))) throw damaged;
-  return {lesson, at, actions};
+  const names = run => !query || parts.get('hash') === hashOf(run);
+  return {lesson, origin: parts.get('origin'), at, duration, actions, names};
 }
 
 export function writeAddress({lesson, now, run, hasActed}) {
-  const parts = new URLSearchParams({at: Math.floor(now)});
-  if (hasActed) parts.set('actions', JSON.stringify(run.actions));
+  const parts = new URLSearchParams({hash: hashOf(run)});
+  if (run.origin) parts.set('origin', run.origin);
+  parts.set('at', Math.floor(now));
+  if (run.isOpenEnded) parts.set('duration', run.duration);
+  if (hasActed || (run.origin && run.actions.length)) parts.set('actions', JSON.stringify(run.actions));
   const hash = `#${lesson ?? ''}?${parts}`;
   if (hash !== location.hash) history.replaceState(null, '', hash);
 }

@@ -67,7 +67,7 @@ function serverDetails(server) {
 
 // Messages that leave together share an arrow.
 function messageDetails(messages, user) {
-  const {from, to, at} = messages[0];
+  const {from, to, at, isLostAtOnce} = messages[0];
   const drop = html('button', {id: 'drop'}, messages.length > 1 ? 'Drop these messages' : 'Drop this message');
   drop.onclick = () => user.act({kind: 'Drop', host: from, other: to, sent: at});
   const parts = messages.flatMap(({content: {name, isReply, fields}}) => [
@@ -76,5 +76,5 @@ function messageDetails(messages, user) {
       ...Object.entries(fields).map(([field, value]) => variable(field, value))),
     ...name in beyondThePaper ? [html('p', {}, beyondThePaper[name])] : [],
   ]);
-  return [...parts, drop];
+  return [...parts, isLostAtOnce ? html('p', {}, 'The network has lost this already.') : drop];
 }

@@ -18,6 +18,9 @@ export const seconds = micros => `${(micros / 1e6).toFixed(3)} s`;
 
 export const isDown = server => server.condition === 'Crashed' || server.condition === 'WithoutPower';
 
+// Only a voter that is not the leader waits for an election timeout.
+export const hasTimer = ({role, membership}) => !['', 'Leader'].includes(role) && !['', 'Learner'].includes(membership);
+
 export const isSentWith = (message, other) =>
   message.at === other?.at && message.from === other.from && message.to === other.to;
 

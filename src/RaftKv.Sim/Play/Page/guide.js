@@ -40,7 +40,7 @@ export function drawGuide(player) {
     const next = run.lessons[number + 1];
     const texts = [];
     if (!lesson) {
-      texts.push(paragraph(player.lesson || run.title === 'Free play' ? firstSteps : 'This run has its own clients and faults.'));
+      texts.push(paragraph(run.isOpenEnded ? firstSteps : 'This run has its own clients and faults.'));
       texts.push(paragraph(run.whyWatchOnly ? `${run.whyWatchOnly} So you can only watch.` : anotherFuture));
     } else if (player.hasActed) {
       texts.push(paragraph('You have acted, so the run is your own now. *Begin again* returns to the lesson.'));
@@ -55,11 +55,13 @@ export function drawGuide(player) {
     byId('lesson-title').textContent = lesson ? `${number + 1}. ${lesson.title}` : byId('runs').selectedOptions[0].text;
     byId('paper').textContent = lesson ? `Paper: ${lesson.paper}` : '';
     byId('progress').textContent = captions.length ? `${Math.max(1, reached)} of ${captions.length}` : '';
-    const button = byId('continue');
-    button.hidden = !hasMore && !next;
-    button.classList.toggle('primary', hasMore);
-    button.textContent = hasMore ? 'Continue' : lesson ? 'Next lesson' : 'First lesson';
-    button.setAttribute('aria-disabled', hasMore && isPlaying);
-    button.onclick = () => hasMore ? player.play() : player.open(next.name);
+    // Continue keeps its place at the last text, so that one click too many does not leave the lesson.
+    Object.assign(byId('continue'), {
+      hidden: !captions.length, ariaDisabled: !hasMore || isPlaying, onclick: () => hasMore && player.play(),
+    });
+    Object.assign(byId('next-lesson'), {
+      hidden: hasMore || !next, textContent: lesson ? 'Next lesson' : 'First lesson',
+      onclick: () => player.open(next.name),
+    });
   });
 }

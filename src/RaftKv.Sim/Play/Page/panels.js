@@ -1,6 +1,6 @@
 // The parts around the stage: the logs, the sentences, the checks, and the bands of the slider.
 
-import {bandsOf, byId, fill, html, logTable, shape, termClass} from './page-shared.js';
+import {bandsOf, byId, fill, html, logTable, shape, showText, termClass} from './page-shared.js';
 import {countUntil, entriesOf, isDown, seconds} from './film.js';
 
 const shownSentences = 40;
@@ -127,7 +127,7 @@ export function showTips() {
     tip.hidden = !owner;
     if (!owner) return;
     const box = owner.getBoundingClientRect();
-    tip.textContent = owner.tip;
+    showText(tip, owner.tip);
     tip.style.left = '0';
     const left = box.left + box.width / 2 - tip.offsetWidth / 2;
     tip.style.left = `${Math.max(4, Math.min(left, innerWidth - tip.offsetWidth - 20))}px`;

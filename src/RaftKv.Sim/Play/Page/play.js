@@ -91,30 +91,35 @@ async function begin(name) {
   suggestSpeed(captions.length ? lessonSpeed : freeSpeed);
   byId('actions').disabled = Boolean(whyWatchOnly);
   byId('command').textContent = commandFor(name);
+  document.querySelector('main').scrollTop = 0;
   notify('');
 }
 
 function offerRuns(chosen) {
-  const {lessons, title} = player.run;
-  const free = isRecorded ? [] : [['', title], ['five-servers', 'Free play with five servers']];
+  const {lessons, openedTitle, title} = player.run;
+  const free = isRecorded ? [] : [['', openedTitle], ['five-servers', 'Free play with five servers']];
   const runs = [...free, ...lessons.map((each, number) => [each.name, `Lesson ${number + 1}: ${each.title}`])];
+  if (!runs.some(([name]) => name === chosen)) runs.unshift([chosen, title]);
   byId('runs').replaceChildren(...runs.map(([value, text]) => html('option', {value}, text)));
   byId('runs').value = chosen;
 }
 
 async function openAddress() {
-  const {lesson, at, actions} = readAddress();
+  const {lesson, origin, at, duration, actions, names} = readAddress();
   await begin(lesson || firstRun);
+  if (origin && (origin !== player.run.origin || (!actions && player.run.actions.length))) await begin(origin);
   const {run} = player;
-  if (actions || (at > run.end && run.duration < run.longestDuration)) {
-    const kept = actions ?? run.actions;
-    await load({lesson: player.lesson, actions: kept, duration: durationAfter(Math.max(at, kept.at(-1)?.at ?? 0))});
-  }
+  if (actions || (duration && duration !== run.duration && !isRecorded))
+    await load({lesson: player.lesson, actions: actions ?? run.actions, duration: duration ?? run.duration});
   if (actions) {
     leaveLesson();
     offerNewValue(actions);
   }
   if (at) Object.assign(player, {now: Math.min(at, player.run.end), isPlaying: false});
+  if (!names(player.run)) {
+    throw new Error('This is not the run that the address names. Open the address in raftkv-sim play of the same '
+      + 'build, with the same file.');
+  }
 }
 
 const durationAfter = time => Math.min(time + 4 * second, player.run.longestDuration);
@@ -125,6 +130,7 @@ function leaveLesson() {
 }
 
 function choose(name) {
+  if (!sceneAt(player.run, player.now).servers.some(server => server.name === name)) return;
   Object.assign(user, {chosen: name, hasChosen: true, message: null});
   draw();
 }
@@ -137,19 +143,24 @@ function inspect(message) {
 }
 
 // Adds an action to the past of this moment. All later actions belong to the old future.
-function act(action) {
+function act(action, onRefusal) {
   if (action.host === user.chosen) user.hasChosen = true;
-  inTurn(async () => {
-    const {run, lesson} = player;
-    if (run.verdict === 'Failed' && player.now >= run.end) throw new Error('The run has failed. Go back to act.');
-    const at = Math.floor(player.now) + 1;
-    const earlier = run.actions.filter(each => each.at < at);
-    await load({lesson, actions: [...earlier, {...action, at}], duration: durationAfter(at)});
-    player.now = at;
-    player.isPlaying ||= mayMoveByItself();
-    leaveLesson();
-    notify('');
-  });
+  inTurn(() => add(action).catch(problem => {
+    onRefusal?.();
+    throw problem;
+  }));
+}
+
+async function add(action) {
+  const {run, lesson} = player;
+  if (run.verdict === 'Failed' && player.now >= run.end) throw new Error('The run has failed. Go back to act.');
+  const at = Math.floor(player.now) + 1;
+  const earlier = run.actions.filter(each => each.at < at);
+  await load({lesson, actions: [...earlier, {...action, at}], duration: durationAfter(at)});
+  player.now = at;
+  player.isPlaying ||= mayMoveByItself();
+  leaveLesson();
+  notify('');
 }
 
 // An open-ended run grows before its end is reached.
@@ -180,7 +191,8 @@ function play() {
   const {captions, now} = player;
   const next = captions[countUntil(captions, now)];
   if (next) suggestSpeed((next.at - now) / Number(lessonSpeed) > longestWait ? freeSpeed : lessonSpeed);
-  player.isPlaying = player.now < player.run.end;
+  extendIfNeeded();
+  player.isPlaying = now < player.run.end || openRequests > 0;
   draw();
 }
 
@@ -234,6 +246,7 @@ function draw() {
   const {run, now, isPlaying} = player;
   if (!run) return;
   const scene = sceneAt(run, now);
+  const focused = document.activeElement;
   if (!scene.servers.some(server => server.name === user.chosen)) user.chosen = scene.servers[0].name;
   if (!user.hasChosen) user.chosen = suggestedServer(scene) ?? user.chosen;
   drawActions(scene, user);
@@ -249,6 +262,8 @@ function draw() {
   byId('clock').textContent = seconds(now);
   Object.assign(byId('slider'), {max: run.end, value: now, ariaValueText: seconds(now)});
   byId('track').style.setProperty('--past', `${100 * now / run.end}%`);
+  // A message or a button that disappears would take the focus with it.
+  if (!focused.checkVisibility()) byId('play').focus({preventScroll: true});
 }
 
 function commandOfKey(key) {

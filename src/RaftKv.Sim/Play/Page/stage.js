@@ -1,7 +1,7 @@
 // The moving picture: servers in a ring, clients at the left, and messages between them.
 
-import {byId, fill, roles, shape, termClass} from './page-shared.js';
-import {isDown, isSentWith} from './film.js';
+import {byId, fill, roles, shape, showText, termClass} from './page-shared.js';
+import {hasTimer, isDown, isSentWith} from './film.js';
 
 const stageHeight = 300;
 const ringRadiusY = 92;
@@ -56,7 +56,9 @@ function button(...children) {
     group.press();
   };
   // A message has moved on when the mouse button is released.
-  group.onpointerdown = event => event.button === 0 && group.press();
+  group.onpointerdown = event => event.pointerType === 'mouse' && event.button === 0 && group.press();
+  // A finger stays with the element that it has touched. If it swipes, the browser scrolls and sends no pointerup.
+  group.onpointerup = event => event.pointerType !== 'mouse' && group.press();
   return group;
 }
 
@@ -147,7 +149,7 @@ function drawMessage(group, message, scene, places, user) {
   });
   const anchor = Math.abs(direction.y) < 0.3 ? 'middle' : direction.y > 0 ? 'end' : 'start';
   fill(words, {x: -direction.y * 13, y: direction.x * 17 + 4, 'text-anchor': anchor});
-  words.textContent = labelledNear(message, scene) === message ? shortened(label) : '';
+  showText(words, labelledNear(message, scene) === message ? shortened(label) : '');
   const degrees = Math.atan2(direction.y, direction.x) * 180 / Math.PI;
   fill(arrow, {class: `dot ${kind}${isReply ? ' reply' : ''}`, transform: `rotate(${degrees})`});
   describe(group, `${name}${isReply ? ': reply' : ''} from ${message.from} to ${message.to}`);
@@ -161,7 +163,7 @@ function labelledNear({from, to, at, due}, scene) {
   return near.find(each => each.content.kind !== 'beat') ?? near[0];
 }
 
-const shortened = text => text.length > longestCall ? `${text.slice(0, longestCall - 1)}…` : text;
+const shortened = text => [...text].length > longestCall ? `${[...text].slice(0, longestCall - 1).join('')}…` : text;
 
 function makeClient({name}) {
   return shape('g', {class: 'caller'}, shape('rect', {x: -36, y: -14, width: 72, height: 28, rx: 14}),
@@ -174,9 +176,10 @@ function drawClient(group, client, {clients}) {
   const [, , call, outcome] = group.children;
   const state = client.outcome ?? 'waiting…';
   const isShown = client.call && clients.length === 1;
-  call.textContent = isShown ? shortened(client.call) : '';
-  outcome.textContent = isShown ? shortened(state) : '';
+  showText(call, isShown ? shortened(client.call) : '');
+  showText(outcome, isShown ? shortened(state) : '');
   outcome.classList.toggle('waiting', !client.outcome);
+  outcome.classList.toggle('answered', state.startsWith('answer'));
   group.tip = client.call && `${client.call}, ${state}`;
 }
 
@@ -213,8 +216,9 @@ function drawServer(group, server, scene, places, user) {
 }
 
 // The share of its election timer that a server has left.
-function timeLeft({role, membership, timer}, now) {
-  if (!timer || ['', 'Leader'].includes(role) || ['', 'Learner'].includes(membership)) return 0;
+function timeLeft(server, now) {
+  const {timer} = server;
+  if (!timer || !hasTimer(server)) return 0;
   return Math.max(0, (timer.ends - now) / Math.max(1, timer.ends - timer.at));
 }
 

@@ -49,6 +49,51 @@ internal sealed class PlayPage : IAsyncDisposable
         return play;
     }
 
+    /// <summary>The part of the address that names the run, once it has the present time.</summary>
+    public async Task<string> FragmentAsync()
+    {
+        await Page.WaitForFunctionAsync(
+            "now => new URLSearchParams(location.hash.split('?')[1]).get('at') === now", $"{await NowAsync()}");
+        return await Page.EvaluateExpressionAsync<string>("location.hash");
+    }
+
+    /// <summary>Loads the page anew, as a link does.</summary>
+    public async Task VisitAsync(string fragment)
+    {
+        await Page.GoToAsync("about:blank");
+        await Page.GoToAsync(_server.Address + fragment);
+        await SettleAsync();
+    }
+
+    /// <summary>Turns the browser into a phone with a touch screen.</summary>
+    public async Task UsePhoneAsync(int width, int height)
+    {
+        await Page.SetViewportAsync(new() { Width = width, Height = height, IsMobile = true, HasTouch = true });
+        await SettleAsync();
+    }
+
+    /// <summary>Puts a finger on the middle of an element, moves it up by some pixels, and lifts it.</summary>
+    public async Task TouchAsync(string selector, int up = 0)
+    {
+        var middle = await Page.EvaluateFunctionAsync<double[]>(
+            """
+            selector => {
+              const box = document.querySelector(selector).getBoundingClientRect();
+              return [box.x + box.width / 2, box.y + box.height / 2];
+            }
+            """,
+            selector);
+        await SendAsync("touchStart", [new { x = middle[0], y = middle[1] }]);
+        for (var moved = 10; moved <= up; moved += 10)
+            await SendAsync("touchMove", [new { x = middle[0], y = middle[1] - moved }]);
+        await SendAsync("touchEnd", []);
+        await Page.EvaluateExpressionAsync("new Promise(requestAnimationFrame)");
+        await SettleAsync();
+
+        Task SendAsync(string type, object[] touchPoints) =>
+            Page.Client.SendAsync("Input.dispatchTouchEvent", new { type, touchPoints });
+    }
+
     /// <summary>Waits until the page has the answers to all its requests.</summary>
     public async Task SettleAsync() => await Page.WaitForSelectorAsync("body[aria-busy=false]");
 

@@ -48,10 +48,10 @@ public sealed class PlayPictures(Browser browser) : IClassFixture<Browser>, IDis
         await play.SlideToAsync(350_000);
 
         await FilmUntilAsync(play, "commits entr");
-        await play.ClickAsync("#write");
+        await play.ClickAsync("#client .primary");
         await FilmUntilAsync(play, "c1 has its answer to put x = \"1\"");
         await play.ClickAsync("#cut-off");
-        await play.ClickAsync("#write");
+        await play.ClickAsync("#client .primary");
         await FilmUntilAsync(play, "c1 has its answer to put x = \"2\"");
         await play.ClickAsync("#cut-off");
         await FilmUntilAsync(play, "removes entry");
