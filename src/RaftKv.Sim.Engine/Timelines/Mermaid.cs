@@ -21,7 +21,7 @@ internal static partial class Mermaid
         var messages =
             from message in timeline.Messages
             let text = vocabulary.InDiagram(message.Text)
-            where message.From >= 0 && text is not null
+            where text is not null
             select (At: message.Arrived, What: $"{lanes[message.From]}->>{lanes[message.To]}: {Text(text)}");
         var roles =
             from state in timeline.States.DistinctBy(state => (state.Lane, state.Role, state.Term))
