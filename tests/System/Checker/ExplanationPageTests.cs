@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using RaftKv.HistoryChecker.Commands;
 using RaftKv.SystemTests.Sim;
@@ -38,7 +39,8 @@ public sealed partial class ExplanationPageTests(Browser browser) : IClassFixtur
             var problems = new List<string>();
             await using var page = await browser.ShowAsync(await File.ReadAllTextAsync(file + ".html"), problems);
             await page.FocusAsync("#lanes .core");
-            var boxes = await page.EvaluateExpressionAsync<Box[]>(Boxes);
+            var boxes = JsonSerializer.Deserialize<Box[]>(
+                await page.EvaluateExpressionAsync<string>($"JSON.stringify({Boxes})"), JsonSerializerOptions.Web)!;
             Assert.True(boxes.Length >= 4);
             foreach (var (one, other) in boxes.SelectMany((one, i) => boxes.Take(i).Select(other => (one, other))))
             {

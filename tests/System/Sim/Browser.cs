@@ -3,16 +3,19 @@ using Xunit;
 
 namespace RaftKv.SystemTests.Sim;
 
-/// <summary>An installed Chromium without a window. It starts with the first page.</summary>
+/// <summary>An installed Chromium or Firefox without a window. It starts with the first page.</summary>
 public sealed class Browser : IAsyncLifetime
 {
     private const int PatienceMs = 120_000;
 
     private IBrowser? _browser;
 
+    /// <summary>Whether RAFTKV_FIREFOX asks for Firefox in place of Chromium.</summary>
+    public static bool IsFirefox { get; } = Environment.GetEnvironmentVariable("RAFTKV_FIREFOX") == "1";
+
     /// <summary>The browser's program; null if none is installed.</summary>
     public static string? Program { get; } = (
-        from name in (string[])["google-chrome", "chromium"]
+        from name in IsFirefox ? ["firefox-esr", "firefox"] : (string[])["google-chrome", "chromium"]
         from directory in (Environment.GetEnvironmentVariable("PATH") ?? "").Split(Path.PathSeparator)
         select Path.Combine(directory, name)).FirstOrDefault(File.Exists);
 
@@ -34,10 +37,14 @@ public sealed class Browser : IAsyncLifetime
     {
         _browser ??= await Puppeteer.LaunchAsync(new LaunchOptions
         {
+            Browser = IsFirefox ? SupportedBrowser.Firefox : SupportedBrowser.Chrome,
             ExecutablePath = Program,
             Timeout = PatienceMs,
             // Chromium refuses to start its sandbox as root.
-            Args = Environment.IsPrivilegedProcess ? ["--disable-gpu", "--no-sandbox"] : ["--disable-gpu"],
+            Args = IsFirefox ? []
+                : Environment.IsPrivilegedProcess ? ["--disable-gpu", "--no-sandbox"] : ["--disable-gpu"],
+            // Firefox cannot emulate this for a single page.
+            ExtraPrefsFirefox = new() { ["ui.prefersReducedMotion"] = 1 },
         });
         var page = await _browser.NewPageAsync();
         page.DefaultTimeout = page.DefaultNavigationTimeout = PatienceMs;
@@ -54,6 +61,9 @@ public sealed class Browser : IAsyncLifetime
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class BrowserFactAttribute : FactAttribute
 {
-    public BrowserFactAttribute() =>
-        Skip = Browser.Program is null ? "Chromium is not installed. Debian has it in the package chromium." : null;
+    /// <param name="needsChromium">Whether the test emulates touch or a preference, or receives a download.</param>
+    public BrowserFactAttribute(bool needsChromium = false) => Skip =
+        Browser.Program is null ? "The browser is not installed. Debian has the packages chromium and firefox-esr."
+        : needsChromium && Browser.IsFirefox ? "This test needs Chromium's DevTools protocol."
+        : null;
 }

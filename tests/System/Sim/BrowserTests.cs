@@ -151,7 +151,7 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
         Assert.Equal(_timeline.Operations.Count, (await TextsAsync(page, "#view .operation")).Length);
     }
 
-    [BrowserFact]
+    [BrowserFact(needsChromium: true)]
     public async Task The_page_follows_the_light_or_dark_setting_of_the_system()
     {
         await using var page = await ShowAsync(_timeline);

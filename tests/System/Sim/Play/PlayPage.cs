@@ -9,6 +9,7 @@ namespace RaftKv.SystemTests.Sim.Play;
 internal sealed class PlayPage : IAsyncDisposable
 {
     private const int MostSteps = 2000;
+    private const int MostWaits = 6000;
 
     private readonly PlayServer _server;
     private readonly Task _serving;
@@ -39,11 +40,15 @@ internal sealed class PlayPage : IAsyncDisposable
                 problems.Add($"requests {sent.Request.Url}");
         };
         await page.SetViewportAsync(new ViewPortOptions { Width = 1280, Height = 680 });
-        await page.EmulateMediaFeaturesAsync(
-        [
-            new() { MediaFeature = MediaFeature.PrefersReducedMotion, Value = "reduce" },
-            new() { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" },
-        ]);
+        if (!Browser.IsFirefox)
+        {
+            await page.EmulateMediaFeaturesAsync(
+            [
+                new() { MediaFeature = MediaFeature.PrefersReducedMotion, Value = "reduce" },
+                new() { MediaFeature = MediaFeature.PrefersColorScheme, Value = isDark ? "dark" : "light" },
+            ]);
+        }
+
         await page.GoToAsync(address);
         await play.SettleAsync();
         return play;
@@ -52,8 +57,7 @@ internal sealed class PlayPage : IAsyncDisposable
     /// <summary>The part of the address that names the run, once it has the present time.</summary>
     public async Task<string> FragmentAsync()
     {
-        await Page.WaitForFunctionAsync(
-            "now => new URLSearchParams(location.hash.split('?')[1]).get('at') === now", $"{await NowAsync()}");
+        await UntilAsync($"new URLSearchParams(location.hash.split('?')[1]).get('at') === '{await NowAsync()}'");
         return await Page.EvaluateExpressionAsync<string>("location.hash");
     }
 
@@ -95,7 +99,18 @@ internal sealed class PlayPage : IAsyncDisposable
     }
 
     /// <summary>Waits until the page has the answers to all its requests.</summary>
-    public async Task SettleAsync() => await Page.WaitForSelectorAsync("body[aria-busy=false]");
+    public Task SettleAsync() => UntilAsync("document.body.ariaBusy === 'false'");
+
+    /// <summary>Waits for a condition. In Firefox, Puppeteer's waits hang after a second navigation.</summary>
+    public async Task UntilAsync(string condition)
+    {
+        for (var waits = 0; !await Page.EvaluateExpressionAsync<bool>(condition); waits++)
+        {
+            if (waits == MostWaits)
+                throw new TimeoutException($"The page has not reached {condition}.");
+            await Task.Delay(20);
+        }
+    }
 
     public async Task ClickAsync(string selector)
     {
@@ -117,8 +132,8 @@ internal sealed class PlayPage : IAsyncDisposable
     public async Task<string> TextAsync(string selector) => (await TextsAsync(selector)).Single();
 
     /// <summary>The time of the slider, in microseconds.</summary>
-    public Task<long> NowAsync() =>
-        Page.EvaluateExpressionAsync<long>("Number(document.querySelector('#slider').value)");
+    public async Task<long> NowAsync() =>
+        (long)await Page.EvaluateExpressionAsync<double>("Number(document.querySelector('#slider').value)");
 
     public async Task SlideToAsync(long micros)
     {
@@ -157,7 +172,7 @@ internal sealed class PlayPage : IAsyncDisposable
     public async Task ContinueAsync()
     {
         await ClickAsync("#continue");
-        await Page.WaitForFunctionAsync("() => document.querySelector('#play').textContent === 'Play'");
+        await UntilAsync("document.querySelector('#play').textContent === 'Play'");
         await SettleAsync();
     }
 

@@ -21,7 +21,7 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         Assert.Empty(_problems);
     }
 
-    [BrowserFact]
+    [BrowserFact(needsChromium: true)]
     public async Task A_user_partitions_the_leader_watches_the_repair_and_replay_repeats_the_saved_schedule()
     {
         await using var play = await PlayPage.OpenAsync(browser, _problems);
@@ -181,7 +181,7 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         Assert.Equal($"Violated: {failing.Run().Violation}", await play.TextAsync("#failure:not([hidden]) b"));
     }
 
-    [BrowserFact]
+    [BrowserFact(needsChromium: true)]
     public async Task Time_runs_after_an_action_Space_stops_it_and_a_reload_keeps_the_run()
     {
         await using var play = await PlayPage.OpenAsync(browser, _problems);
@@ -239,7 +239,7 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         Assert.Equal(Lesson.All.Count, (await play.TextsAsync("#runs option")).Length);
     }
 
-    [BrowserFact]
+    [BrowserFact(needsChromium: true)]
     public async Task The_address_of_a_saved_run_of_a_seed_or_of_free_play_opens_the_same_run_in_another_play()
     {
         var crash = new UserAction { At = TimeSpan.FromSeconds(2), Kind = UserActionKind.Crash, Host = "n2" };
@@ -284,7 +284,7 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         }
     }
 
-    [BrowserFact]
+    [BrowserFact(needsChromium: true)]
     public async Task A_reload_keeps_the_trace_hash()
     {
         await using var play = await PlayPage.OpenAsync(browser, _problems);
@@ -308,10 +308,10 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         await play.ClickAsync("#play");
 
         Assert.Equal("Stop", await play.TextAsync("#play"));
-        await play.Page.WaitForFunctionAsync("end => document.querySelector('#slider').value > end", end);
+        await play.UntilAsync($"document.querySelector('#slider').value > {end}");
     }
 
-    [BrowserFact]
+    [BrowserFact(needsChromium: true)]
     public async Task A_swipe_over_the_stage_only_scrolls_and_a_tap_acts()
     {
         await using var play = await PlayPage.OpenAsync(browser, _problems);
