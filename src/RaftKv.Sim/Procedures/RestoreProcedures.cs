@@ -76,6 +76,7 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
         cluster.Nodes.AddRange(nodes);
         var founders = new Configuration(nodes.Select(node => node.Member));
         var isPlainCopy = bump == 0 && backup.Shards == 0 && site.Often("any state machine");
+        cluster.Groups[0].FirstState?.IsUnchanged = isPlainCopy;
         var namesCopies = backup.Shards > 0 && !IsGrown && site.Often("copies");
         int? copies = namesCopies ? 1 + site.Choose.Choose("number", nodes.Length) : null;
         VerifiedPart[] parts = [.. backup.Parts.Select(each => each.Part)];

@@ -116,7 +116,7 @@ public sealed class AnyHostTests(ClassStore store) : IClassFixture<ClassStore>
     {
         using var program = new UserProgram(store, job: (_, _) => throw new IOException("its own fault"));
         await program.Host.StartAsync();
-        await program.AwaitAsync(program.Host.WaitForShutdownAsync());
+        await Assert.ThrowsAsync<IOException>(() => program.AwaitAsync(program.Host.WaitForShutdownAsync()));
         Assert.Contains("its own fault", Assert.Single(program.Logged(LogLevel.Critical)), StringComparison.Ordinal);
     }
 

@@ -37,10 +37,10 @@ internal static class ThreadHooks
             return real.Join(milliseconds); // This throws.
         if (Threads.Find(real) is not { } thread)
             return true;
-        Threads.Current.ThrowIfInterrupted();
         if (milliseconds == 0)
             return false;
-        var waiter = new Waiter(ProgramProcess.Current, WaitReason.Join) { Subject = real };
+        // On Unix, the runtime lets no interrupt end a join.
+        var waiter = new Waiter(ProgramProcess.Current, WaitReason.Join) { Subject = real, IsInterruptible = false };
         thread.Joiners.Add(waiter);
         try
         {

@@ -31,8 +31,8 @@ internal sealed class FirstState
     /// <summary>Whether the revision may be higher, because the group's data was lost.</summary>
     public bool IsLost { get; init; }
 
-    /// <summary>Whether the recovery was that of any state machine, which changes nothing in a store.</summary>
-    public bool IsUnchanged { get; init; }
+    /// <summary>Whether the way was that for any state machine, which changes nothing in a store.</summary>
+    public bool IsUnchanged { get; set; }
 
     /// <summary>Checks a server that has not applied an entry of the new cluster.</summary>
     /// <returns>The step that leads to its state.</returns>

@@ -49,11 +49,11 @@ internal static class ThreadMembers
     {
         var main = Thread.CurrentThread;
         ShowInterrupted(() => Thread.Sleep(Timeout.Infinite));
-        ShowInterrupted(main.Join);
         ShowInterrupted(new TaskCompletionSource().Task.Wait);
         main.Interrupt();
         _ = Thread.Yield();
         Thread.SpinWait(10);
+        Show(() => main.Join(1));
         Show(() => Thread.Sleep(0));
         Show(() => Thread.Sleep(1));
         var unstarted = new Thread(() => Show(() => Thread.Sleep(Timeout.Infinite)));
