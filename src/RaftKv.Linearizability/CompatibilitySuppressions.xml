@@ -4,308 +4,308 @@
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Formats.EdnHistoryWriter</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Formats.RecordedHistory`3</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Formats.RecordedOperation</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.KvState</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.MultiRegisterModel</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.MutexInput</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.MutexModel</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.RegisterAccess</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.RegisterInput`1</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.RegisterKind</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.RegisterModel`1</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.RegisterOutput`1</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Models.Transaction</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Online.IHistoryWatcher`2</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Online.OnlineChecker`3</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.PartFinder</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Linearizability.Verifier</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>F:RaftKv.Linearizability.Models.KvKind.CompareAndSet</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Budget.get_Unlimited</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Checker.Check``3(RaftKv.Linearizability.IModel{``0,``1,``2},System.Collections.Generic.IReadOnlyList{RaftKv.Linearizability.Operation{``1,``2}},System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Checker.Explain``3(RaftKv.Linearizability.IModel{``0,``1,``2},System.Collections.Generic.IReadOnlyList{RaftKv.Linearizability.Operation{``1,``2}},System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Checker.FirstImpossibleReturn``3(RaftKv.Linearizability.IModel{``0,``1,``2},System.Collections.Generic.IReadOnlyList{RaftKv.Linearizability.Operation{``1,``2}},System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Checker.Linearize``3(RaftKv.Linearizability.IModel{``0,``1,``2},System.Collections.Generic.IReadOnlyList{RaftKv.Linearizability.Operation{``1,``2}},System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.CheckResult.#ctor</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Explanation.#ctor</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Explanation.get_From</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.Explanation.set_From(System.Nullable{System.Int64})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.HistoryRecorder`2.#ctor(RaftKv.Linearizability.Online.IHistoryWatcher{`0,`1})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.HistoryRecorder`2.Clear</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.IModel`3.Touch(`1,RaftKv.Linearizability.PartFinder)</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.KvInput.CompareAndSet(System.String,System.String,System.String)</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.KvModel.Apply(RaftKv.Linearizability.Models.KvState,RaftKv.Linearizability.KvInput,RaftKv.Linearizability.Models.KvState@)</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.KvModel.Step(RaftKv.Linearizability.Models.KvState,RaftKv.Linearizability.KvInput,RaftKv.Linearizability.Outcome{RaftKv.Linearizability.KvOutput},RaftKv.Linearizability.Models.KvState@)</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.Check(System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.CheckOnline</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.Explain(System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.FirstImpossibleReturn(System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.get_Count</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.get_Item(System.Int32)</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.get_UnknownCount</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.Linearize(System.Nullable{RaftKv.Linearizability.Budget})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.VerifyCore(RaftKv.Linearizability.Explanation)</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.VerifyOrder(System.Collections.Generic.IReadOnlyList{System.Int32})</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Linearizability.RecordedHistory.WarmUp</Target>
-    <Left>lib/net10.0/RaftKv.Linearizability.dll</Left>
+    <Left>lib/net11.0/RaftKv.Linearizability.dll</Left>
     <Right>lib/net11.0/RaftKv.Linearizability.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>

@@ -4,7 +4,7 @@
   <Suppression>
     <DiagnosticId>CP0011</DiagnosticId>
     <Target>F:RaftKv.Sim.FaultKinds.All</Target>
-    <Left>lib/net10.0/RaftKv.Sim.Engine.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.Engine.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.Engine.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>

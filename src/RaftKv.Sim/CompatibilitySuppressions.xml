@@ -4,98 +4,98 @@
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.FaultKinds</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.ProgramTest</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.ProgramTestException</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.DeliveryMode</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.EscapeDetector</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.IDecisions</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.LinkConditions</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.NetworkOptions</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.Ratio</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.SimNode</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.SimTime</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.SimWorld</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.WorldFailure</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Sim.World.WorldOptions</Target>
-    <Left>lib/net10.0/RaftKv.Sim.dll</Left>
+    <Left>lib/net11.0/RaftKv.Sim.dll</Left>
     <Right>lib/net11.0/RaftKv.Sim.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>

@@ -4,196 +4,196 @@
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Client.ClerkMemberExtensions</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Client.ClerkServiceCollectionExtensions</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Diagnostics.InvariantViolationException</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.KeyValue.IScratchFile</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.ConnectResult</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.IConnection</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.IConnectionHandler</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.IDisk</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.IDiskFile</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.IEntropy</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.INetwork</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.NodeLoop</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Platform.NodePlatform</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Server.ProposalEnd</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Server.ReadEnd</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Server.Replica</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Server.ReplicaServer</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0001</DiagnosticId>
     <Target>T:RaftKv.Server.ReplicaServer`1</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Consensus.IStateMachine`1.get_ChecksOnlyFormat</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.KeyValue.KvResult.Expired(System.String)</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.IAsyncStateMachine`1.get_ChecksOnlyFormat</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.ProposalOutcome`1.#ctor(RaftKv.Server.ProposalEnd,`0,RaftKv.Consensus.NodeId,System.String)</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.ProposalOutcome`1.get_End</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.ProposalOutcome`1.set_End(RaftKv.Server.ProposalEnd)</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.ReadOutcome.#ctor(RaftKv.Server.ReadEnd,RaftKv.Consensus.NodeId)</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.ReadOutcome.get_End</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0002</DiagnosticId>
     <Target>M:RaftKv.Server.ReadOutcome.set_End(RaftKv.Server.ReadEnd)</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>
   <Suppression>
     <DiagnosticId>CP0006</DiagnosticId>
     <Target>M:RaftKv.Client.IClerk.CompareAndSwapAsync``1(RaftKv.KeyValue.KvKey,``0,System.ReadOnlyMemory{System.Byte},System.Threading.CancellationToken)</Target>
-    <Left>lib/net10.0/RaftKv.dll</Left>
+    <Left>lib/net11.0/RaftKv.dll</Left>
     <Right>lib/net11.0/RaftKv.dll</Right>
     <IsBaselineSuppression>true</IsBaselineSuppression>
   </Suppression>

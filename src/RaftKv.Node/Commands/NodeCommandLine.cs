@@ -123,8 +123,12 @@ internal static class NodeCommandLine
             return [];
         if (StrayFlags.Find(parsed).ToArray() is [_, ..] stray)
             return [.. stray, "If it is data, put `--` before it, and all options before that."];
+        // The words after an unknown command are no further mistakes.
+        IEnumerable<string> errors = parsed is { CommandResult.Command.Action: null, UnmatchedTokens: [var word, ..] }
+            ? [$"Unrecognized command or argument '{word}'."]
+            : parsed.Errors.Select(problem => problem.Message);
         return parsed.Errors.Count > 0
-            ? parsed.Errors.Select(problem => problem.Message).Append(StrayFlags.Guess(parsed)).Except([""])
+            ? errors.Append(StrayFlags.Guess(parsed)).Except([""])
             : parsed.Tokens.Where(token => SettingsText.IsDamaged(token.Value))
                 .Select(token => $"'{token.Value}' is not UTF-8.");
     }

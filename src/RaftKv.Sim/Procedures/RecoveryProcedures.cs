@@ -223,8 +223,10 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
         foreach (var (shard, _, log) in found.Copies)
         {
             var step = old.Groups[shard].StepAt(log.LastIndex, log.LastTerm);
-            cluster.Groups[shard].FirstState =
-                new FirstState(step, site.Sizes, BumpOf(shard), log.Configuration.HighestId) { IsUnchanged = isUnchanged };
+            cluster.Groups[shard].FirstState = new(step, site.Sizes, BumpOf(shard), log.Configuration.HighestId)
+            {
+                IsUnchanged = isUnchanged,
+            };
             Promise.Restore.Require(
                 shard > 0 || found.HighestId >= log.Configuration.HighestId,
                 $"`recover` offers the ids after {found.HighestId}, but {log.Configuration.HighestId} was used");

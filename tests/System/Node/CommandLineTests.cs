@@ -117,11 +117,8 @@ public sealed class CommandLineTests
         var answers = await Task.WhenAll(operations.Select(
             operation => RunAsync($"client --endpoints {address} --timeout 5 {operation}")));
         var reason = $"{address}: unreachable: {Refused}";
-        Assert.All(answers, answer =>
-        {
-            Assert.Equal(1, answer.ExitCode);
-            Assert.Contains(reason, answer.Error, StringComparison.Ordinal);
-        });
+        Assert.Equal([3, 1, 1, 1, 1], answers.Select(answer => answer.ExitCode));
+        Assert.All(answers, answer => Assert.Contains(reason, answer.Error, StringComparison.Ordinal));
         Assert.Equal($"Put of 'key' could not be sent to any server: {reason}.\n", answers[1].Error);
         Assert.Equal($"Scan of 'gr*' could not be sent to any server: {reason}.\n", answers[2].Error);
     }

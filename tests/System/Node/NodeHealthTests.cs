@@ -107,9 +107,15 @@ public sealed class NodeHealthTests : IDisposable
             await AnswersAsync(_options.HttpPort, "readyz", 200, "[+]cert");
             File.Delete(certificates.Nodes.CertFile);
             if (hasOtherIssuer)
-                certificates.ReplaceBy(other);
+            {
+                File.Copy(other.Nodes.CertFile, certificates.Nodes.CertFile);
+                File.Copy(other.Nodes.KeyFile, certificates.Nodes.KeyFile, overwrite: true);
+            }
             else
+            {
                 certificates.Set.Create([host], []);
+            }
+
             var client = certificates.Clients;
             await StatusSaysAsync(
                 _port, ExitCode.Good, "goes on with its previous certificates",

@@ -53,7 +53,7 @@ public sealed class TraceTests
         // An operation that finds no node has a span, too.
         using var client = new ProgramProcess(
             "client", "--endpoints", $"127.0.0.1:{LoopbackPorts.First(1)}", "--timeout", "1", "get", "greeting");
-        Assert.Equal(1, await client.ExitCodeAsync());
+        Assert.Equal(3, await client.ExitCodeAsync());
         await Eventually.HoldsAsync("the span arrives", () => collector.Spans.Any(span => span.Name == "Get"));
     }
 

@@ -173,10 +173,10 @@ public sealed class ClassHostTests : IDisposable
     [Fact]
     public async Task The_same_settings_found_restart_and_replace_a_server()
     {
-        using var first = await StartAsync<Counter>(1, members: 3, "Start=Auto");
+        using var first = await StartAsync<Counter>(1, members: 3, "Start=Auto", "WaitForAllMembers=false");
         var counter = first.Services.GetRequiredService<ReplicatedClient<Counter>>();
         Assert.False(await IsHealthyAsync(first));
-        using var second = await StartAsync<Counter>(2, members: 3, "Start=Auto");
+        using var second = await StartAsync<Counter>(2, members: 3, "Start=Auto", "WaitForAllMembers=false");
         await Eventually.HoldsAsync("a majority founds the cluster", () => IsHealthyAsync(first));
         Assert.Equal(1, await counter.CallAsync(c => c.Add(1)));
         foreach (var start in (string[])["a late member joins", "it restarts"])

@@ -112,7 +112,7 @@ public sealed class HostLifecycleTests : IDisposable
                 services => services
                     .AddHostedService(provider => new Service(
                         start: async () => await provider.GetRequiredService<Clerk>().PutAsync($"{id}", round)))
-                    .AddRaftKvServer(_rig.Section(id, members, "Start=Auto")))));
+                    .AddRaftKvServer(_rig.Section(id, members, "Start=Auto", "WaitForAllMembers=false")))));
 
             Assert.Equal(round, await hosts[0].Services.GetRequiredService<Clerk>().GetStringAsync($"{running}"));
             await Task.WhenAll(hosts.Select(host => host.StopAsync()));
