@@ -26,7 +26,8 @@ internal static class BackupVisit
             files.Length == 1 || output.Contains(" stays, ", StringComparison.Ordinal),
             $"`snapshot save --keep 1` leaves {string.Join(", ", files)}");
         await CommandLine.RunAsync($"snapshot verify {files[0]}");
-        await CommandLine.RunAsync($"snapshot restore {files[0]} {Node}");
+        // The restored node has no certificates, by which the users would be known.
+        await CommandLine.RunAsync($"snapshot restore {files[0]} {Node}{(cluster.HasTls ? " --disable-auth" : "")}");
         await RequireKeysAsync(RevisionBump);
         await CommandLine.RunAsync($"recover --accept-data-loss {Node}");
         await RequireKeysAsync(2 * RevisionBump);

@@ -161,12 +161,18 @@ internal sealed partial class TlsCredentials
         // The authorities in force may change later than their files.
         if (texts.Authorities != _texts.Authorities)
             Volatile.Write(ref _authoritiesChangedAt, Stopwatch.GetTimestamp());
+        if ((texts.Cert, texts.DialCert) == (_texts.Cert, _texts.DialCert))
+            LogNewAuthorities(_logger);
+        else
+            LogReloaded(_logger, _options.CertFile, next.ValidUntil);
         (_certificates, _texts) = (next, texts);
-        LogReloaded(_logger, _options.CertFile, next.ValidUntil);
     }
 
     [LoggerMessage(Level = LogLevel.Information, Message = "Uses the new certificate of {File}, valid until {Expiry}")]
     private static partial void LogReloaded(ILogger logger, string file, string expiry);
+
+    [LoggerMessage(Level = LogLevel.Information, Message = "Uses the changed authorities")]
+    private static partial void LogNewAuthorities(ILogger logger);
 
     [LoggerMessage(
         Level = LogLevel.Warning,

@@ -69,6 +69,8 @@ internal static class CertsCommand
 
         var lines = new List<string>();
         var nodes = set.ForNodes;
+        if (isNewSet)
+            lines.Add("These are new authorities. A cluster that already runs does not trust them.");
         if (makesNodes)
         {
             lines.Add($"Nodes use     --ca-file {nodes.CaFile} --client-ca-file {nodes.ClientCaFile}");
