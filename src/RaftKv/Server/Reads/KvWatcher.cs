@@ -10,19 +10,21 @@ namespace RaftKv.Server;
 /// <param name="machine">The store.</param>
 /// <param name="gate">Admits each slice.</param>
 /// <param name="waiting">Holds the watches that have read everything.</param>
+/// <param name="gaps">Watches between two polls.</param>
 /// <param name="settings">Has the size of a page.</param>
 /// <param name="time">The node's clock.</param>
 /// <param name="maxBodyBytes">The largest reply.</param>
 internal sealed class KvWatcher(
-    KvStateMachine machine, ReadGate gate, WaitingWatches waiting, LiveSettings settings, TimeProvider time,
-    int maxBodyBytes)
+    KvStateMachine machine, ReadGate gate, WaitingWatches waiting, PollGaps gaps, LiveSettings settings,
+    TimeProvider time, int maxBodyBytes)
 {
     /// <summary>Answers a valid watch when there are changes, or when its time is over.</summary>
     public async ValueTask<KvReply> WatchAsync(KvRequest request, RpcReply? client)
     {
         var deadline = Deadline.After(time, request.Time);
         var disconnected = client?.BeginLongPoll() ?? CancellationToken.None;
-        using var reader = new KvEventReader(machine, request.Range!, request.Revision, KvPrevious.BeforeChange);
+        var start = gaps.StartOf(request.Range!, request.Revision);
+        using var reader = new KvEventReader(machine, request.Range!, start, KvPrevious.BeforeChange);
         using var scope = gate.Open(client);
         var page = new EventPage(machine, reader, scope, settings, maxBodyBytes);
         while (true)
@@ -45,7 +47,11 @@ internal sealed class KvWatcher(
             if (reader.Next <= machine.Revision)
                 continue;
             if (time.GetTimestamp() >= deadline)
+            {
+                gaps.Begin(request.Range!, reader.Next);
                 return page.ToReply();
+            }
+
             reader.SkipTo(await waiting.WaitAsync(request.Range!, reader.Next, deadline, disconnected));
         }
     }

@@ -104,6 +104,9 @@ internal sealed class WaitingWatches
         return waiting;
     }
 
+    /// <summary>The first revision that may have a change for a subscriber.</summary>
+    public long NextOf(Waiting waiting) => waiting.IsWaiting ? Math.Max(waiting.Revision, _seen + 1) : waiting.Revision;
+
     /// <summary>Wakes a subscriber now.</summary>
     public void Cancel(Waiting waiting) => Wake(waiting, waiting.Revision);
 

@@ -1,5 +1,6 @@
 using RaftKv.Etcd.Calls;
 using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Server;
 using RaftKv.Sim.Clients.Etcd;
@@ -118,6 +119,31 @@ public sealed class LateMemberTests
         Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, new LeaseKeepAliveRequest { ID = 7 }));
 
         Assert.InRange((lab.World.Now - began).TotalSeconds, 2, 2.5);
+    });
+
+    [Fact]
+    public void A_compaction_between_two_polls_costs_no_quiet_watch() => SickLab.Run(async lab =>
+    {
+        var from = await lab.PutAsync("other") + 1;
+        await lab.SleepAsync(0.5);
+        lab.Hold(lab.Sick, seconds: 3);
+        await lab.PutAsync("other");
+        var compaction = new CompactionRequest { Revision = await lab.PutAsync("other") };
+        Assert.Null(await lab.ErrorOfAsync(lab.Leader, compaction));
+        await lab.SleepAsync(2.3);
+        Assert.Equal(KvStatus.Ok, await PollAsync());
+
+        await lab.UntilAsync(() => lab.Sick.StateMachine.OldestRevision > from, 1);
+
+        Assert.Equal(KvStatus.Ok, await PollAsync());
+        await lab.SleepAsync(2);
+        Assert.Equal(KvStatus.Rejected, await PollAsync());
+
+        Task<KvStatus> PollAsync() => LabCluster.OnAsync(lab.Sick, async () =>
+        {
+            var poll = KvRequest.Watch(KvScan.Of("k"), from, TimeSpan.FromMilliseconds(1));
+            return (await lab.Sick.ExecuteAsync(LabCluster.Command(poll))).Status;
+        });
     });
 
     [Fact]
