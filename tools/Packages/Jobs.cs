@@ -2,7 +2,6 @@ using System.Threading.Channels;
 using Hangfire;
 using MassTransit;
 using Quartz;
-using Quartz.Impl;
 
 namespace RaftKv.Packages;
 
@@ -50,7 +49,7 @@ public static class Jobs
 
     public static async Task<string> QuartzAsync()
     {
-        var scheduler = await new StdSchedulerFactory().GetScheduler();
+        var scheduler = await QuartzSchedulerBuilder.Create(_ => { }).BuildScheduler();
         await scheduler.Start();
         var job = JobBuilder.Create<Worker>().WithIdentity(MockApi.Word).Build();
         await scheduler.ScheduleJob(job, TriggerBuilder.Create().WithCronSchedule("0/10 * * * * ?").Build());
@@ -61,7 +60,8 @@ public static class Jobs
 
     public sealed class Worker : IJob, IConsumer<Order>
     {
-        public Task Execute(IJobExecutionContext context) => FinishAsync(context.JobDetail.Key.Name);
+        public async ValueTask Execute(IJobExecutionContext context, CancellationToken cancellationToken) =>
+            await FinishAsync(context.JobDetail.Key.Name);
 
         public Task Consume(ConsumeContext<Order> context) => FinishAsync(context.Message.Item);
     }
