@@ -59,7 +59,8 @@ internal sealed class ClientOptions
     /// <summary>The user, perhaps with the password.</summary>
     public Option<string?> User { get; } = Recursive(TextOption(
         "--user", "NAME[:PASSWORD]",
-        $"Log in as this user, not as --cert's, and ask for a missing password. Overrides {Variables.User}."));
+        "Log in as this user, and ask for a missing password. Ignores the name in --cert. "
+        + $"Overrides {Variables.User}."));
 
     /// <summary>Whether the client's certificate has expired. Then silent nodes prove no outage.</summary>
     public bool HasExpiredCertificate { get; private set; }

@@ -158,7 +158,7 @@ internal sealed partial record Timeline
 
     private static int Lane(string[] hosts, in TraceLine line) => Array.IndexOf(hosts, line.Node);
 
-    /// <summary>What a message says, without the peer and the size with which its line begins.</summary>
+    /// <summary>Returns the text of a message. It leaves out the peer and the size, which begin the line.</summary>
     private static string Content(in TraceLine line, Vocabulary vocabulary) =>
         vocabulary.WithoutAddress(Size().Replace(line.Text.Split(", ", 2)[^1], ""));
 

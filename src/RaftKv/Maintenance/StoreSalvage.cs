@@ -35,7 +35,7 @@ internal sealed class StoreSalvage
     /// <summary>The last entry that the new cluster keeps, the members there, and the unreadable commands.</summary>
     public required StoredMembers Kept { get; init; }
 
-    /// <summary>Whether the new cluster has no authentication. Otherwise it has, if it has a root.</summary>
+    /// <summary>Turns authentication off. By default, a salvage turns it on if the store has a root.</summary>
     public bool DisablesAuthentication { get; set; }
 
     /// <summary>Members that join the new cluster need ids above this one.</summary>

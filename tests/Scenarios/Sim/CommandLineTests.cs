@@ -108,16 +108,16 @@ public sealed class CommandLineTests
     }
 
     [Theory]
-    [InlineData("7..7", "PASSED: 1 seed, no property violated.")]
-    [InlineData("7..8", "PASSED: 2 seeds, no property violated.")]
-    public void A_sweep_ends_with_its_figures_and_then_its_verdict(string seeds, string beginning)
+    [InlineData("7..7", "PASSED: 1 seed, no property violated.", "Simulated Faults Reached Took")]
+    [InlineData("7..8", "PASSED: 2 seeds, no property violated.", "Simulated Faults Waited Reached Took")]
+    public void A_sweep_ends_with_its_figures_and_then_its_verdict(string seeds, string beginning, string rows)
     {
         using var output = new StringWriter();
         Assert.Equal(ExitCode.Good, SimCommandLine.Run(["sweep", "--seeds", seeds], output, TextWriter.Null));
         var lines = $"{output}".TrimEnd().Split(Environment.NewLine);
         Assert.Matches($@"^{beginning} Digest [0-9a-f]{{32}}\.$", lines[^1]);
         var labels = lines.SkipLast(1).Select(line => line.Split(' ')[0]).Where(label => label.Length > 0);
-        Assert.Equal(["Simulated", "Faults", "Reached", "Took"], labels.Where(label => label != "Waited"));
+        Assert.Equal(rows.Split(' '), labels);
         Assert.All(lines.SkipLast(1), line => Assert.InRange(line.Length, 1, 80));
     }
 

@@ -31,7 +31,7 @@ internal sealed class FirstState
     /// <summary>Whether the revision may be higher, because the group's data was lost.</summary>
     public bool IsLost { get; init; }
 
-    /// <summary>Whether the way was that for any state machine, which changes nothing in a store.</summary>
+    /// <summary>Whether the operator has copied the state as it is, as for a user's state machine.</summary>
     public bool IsUnchanged { get; set; }
 
     /// <summary>Checks a server that has not applied an entry of the new cluster.</summary>

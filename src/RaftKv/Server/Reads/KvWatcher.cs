@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 /// <param name="machine">The store.</param>
 /// <param name="gate">Admits each slice.</param>
 /// <param name="waiting">Holds the watches that have read everything.</param>
-/// <param name="gaps">Watches between two polls.</param>
+/// <param name="gaps">Keeps watching a quiet range between two polls.</param>
 /// <param name="settings">Has the size of a page.</param>
 /// <param name="time">The node's clock.</param>
 /// <param name="maxBodyBytes">The largest reply.</param>

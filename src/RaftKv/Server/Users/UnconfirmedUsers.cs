@@ -41,13 +41,13 @@ internal sealed class UnconfirmedUsers(Replica<KvResult> replica, KvStateMachine
         }
     }
 
-    /// <summary>The last users in the log, or else those in the state.</summary>
+    /// <summary>The users in the log or those in the state, whichever are newer.</summary>
     public UserStore Newest
     {
         get
         {
             SearchLog();
-            return _logged ?? Applied;
+            return _logged?.Revision > Applied.Revision ? _logged : Applied;
         }
     }
 
