@@ -20,7 +20,7 @@ internal static class Follow
         await stock.MoveNextAsync();
         Console.WriteLine(string.Join(" ", stock.Current));
 
-        await clerk.ExecuteAsync(KvRequest.Delete("stock/tea"));
+        await clerk.DeleteAsync("stock/tea");
         var revision = await clerk.PutAsync("stock/milk", "2");
         await clerk.ExecuteAsync(KvRequest.Compact(revision));
         await stock.MoveNextAsync();
@@ -36,9 +36,9 @@ internal static class Follow
         {
             foreach (var item in page.Items)
                 copy[item.Key] = item.GetString();
-            if (page.Next is not { } next)
+            if (page.RestOf(range) is not { } rest)
                 return revision;
-            page = await clerk.ScanAsync(range with { From = next, Revision = revision });
+            page = await clerk.ScanAsync(rest);
         }
     }
 

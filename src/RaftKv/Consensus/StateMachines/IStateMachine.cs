@@ -20,7 +20,7 @@ public interface IStateMachine<TResult>
 
     /// <summary>
     /// Why this program cannot apply a command; <see langword="null"/> if it can. A server asks before it stores a
-    /// command, so that bytes from a stranger or from a newer release do not stop it later. The answer must depend on
+    /// command, so that bytes from an intruder or from a newer release do not stop it later. The answer must depend on
     /// the command only, and cost little: it is asked for each command. By default, every command is accepted.
     /// A server stops before a committed command that it refuses, so check only the format here, and no limits.
     /// </summary>
