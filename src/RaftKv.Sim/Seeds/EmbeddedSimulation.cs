@@ -45,6 +45,8 @@ internal sealed class EmbeddedSimulation(ScenarioRun run, SeedConfiguration conf
             EmbeddedEnding.FaultInGroup => protections.RequireLocalFaults,
             EmbeddedEnding.FullHeap =>
                 new PassingFullHeap(_cluster, choose, _settings.Entry == EmbeddedEntry.Class).Run,
+            EmbeddedEnding.OutgrownHeap =>
+                new OutgrownHeap(_cluster, choose, _settings.Entry == EmbeddedEntry.Class).Run,
             EmbeddedEnding.FullDiskOfMachine => new PassingMachineWait(_cluster, choose).Run,
             _ => throw new InvalidOperationException($"{_settings.Ending} is no ending."),
         };

@@ -33,6 +33,9 @@ internal enum EmbeddedEnding
     FirstGroupLeaves,
     FaultInGroup,
     FullHeap,
+
+    /// <summary>One application fills its heap, and the state grows without it.</summary>
+    OutgrownHeap,
     FullDiskOfMachine,
 }
 
@@ -85,6 +88,7 @@ internal sealed record EmbeddedSettings
                 EmbeddedEntry.Class, EmbeddedEntry.Class, EmbeddedEntry.Class, EmbeddedEntry.Store,
                 EmbeddedEntry.HostedGroups,
             ],
+            EmbeddedEnding.OutgrownHeap => [EmbeddedEntry.Class, EmbeddedEntry.Store],
             EmbeddedEnding.FullDiskOfMachine => [EmbeddedEntry.HostedGroups],
             _ => [EmbeddedEntry.Store, EmbeddedEntry.Groups, EmbeddedEntry.HostedGroups],
         };

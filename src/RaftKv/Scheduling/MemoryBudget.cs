@@ -54,6 +54,13 @@ internal sealed class MemoryBudget(long limitBytes, Func<long>? liveBytes = null
         return sum;
     }
 
+    /// <summary>The size at which a store or a class fills the heap, if nothing else in the process changes.</summary>
+    /// <param name="stateBytes">Its present size.</param>
+    /// <param name="isClass">Whether it is a class.</param>
+    public long CeilingOf(long stateBytes, bool isClass) => new MemoryPolicy(limitBytes).CeilingBytes(
+        ForeignBytes, BytesOf(MemoryUse.Keys) - stateBytes, Math.Max(0, ClassBytes - (isClass ? stateBytes : 0)),
+        isClass);
+
     public void Add(Tenant tenant) => ImmutableInterlocked.Update(ref _tenants, all => all.Add(tenant));
 
     public void Remove(Predicate<Tenant> hasEnded) =>

@@ -72,6 +72,9 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>How far a store or a class may still grow when others have taken the memory.</summary>
     public long SteadyBytes => Percent(1);
 
+    /// <summary>A state outgrows a voter only if a majority has this much more memory for it.</summary>
+    public long SpareBytes => Percent(10);
+
     /// <summary>Returns the memory for all logs in a user's process.</summary>
     /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
     public long SharedLogBytes(long foreignBytes) => Beside(foreignBytes, ShareOf(MemoryUse.Log));
@@ -89,12 +92,13 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     public long SharedStateBytes(long foreignBytes, long classBytes) =>
         Math.Min(StoreBytes, Percent(85) - foreignBytes - (classBytes / 3 * 2));
 
-    /// <summary>Returns the size at which a class takes the rest of <see cref="SharedStateBytes"/>.</summary>
+    /// <summary>Returns the size at which one store or class fills the heap of a user's process.</summary>
     /// <param name="foreignBytes">See <see cref="MemoryBudget.ForeignBytes"/>.</param>
     /// <param name="otherBytes">The memory of the other classes and stores.</param>
     /// <param name="otherClassBytes">The part of it that is of classes.</param>
-    public long SharedClassBytes(long foreignBytes, long otherBytes, long otherClassBytes) => Math.Min(
-        StoreBytes - otherBytes, (Percent(85) - foreignBytes - otherBytes - (otherClassBytes / 3 * 2)) / 5 * 3);
+    /// <param name="isClass">Whether it is a class, which loads its snapshots as a test.</param>
+    public long CeilingBytes(long foreignBytes, long otherBytes, long otherClassBytes, bool isClass) =>
+        (Percent(85) - foreignBytes - otherBytes - (otherClassBytes / 3 * 2)) / 5 * (isClass ? 3 : 5);
 
     /// <summary>Returns the most memory for a use.</summary>
     public long ShareOf(MemoryUse use) => Percent(use switch

@@ -22,6 +22,7 @@ public static class FrameText
     private static string Describe(in Frame frame) => frame.Kind switch
     {
         FrameKind.PeerMessage when frame.Route.Service == ServiceId.Arrivals => $"{ArrivalReport.Read(frame)}",
+        FrameKind.PeerMessage when frame.Route.Service == ServiceId.HeapReports => $"{HeapReport.Read(frame)}",
         FrameKind.PeerMessage when frame.Route.Service == ServiceId.Reports => DiskReport.Read(frame) is { } disk
             ? FormattableString.Invariant($"disk report: surplus {disk.SurplusBytes}, shortage {disk.Shortage}")
             : "a malformed disk report",

@@ -34,6 +34,9 @@ public readonly record struct ServiceId(ushort Value)
 
     /// <summary>Takes each <see cref="CommandMessage"/>.</summary>
     internal static ServiceId Commands => new(15);
+
+    /// <summary>Takes each <see cref="HeapReport"/>.</summary>
+    internal static ServiceId HeapReports => new(16);
 }
 
 /// <summary>The receiver of a frame within a node.</summary>

@@ -114,9 +114,9 @@ public sealed class MemoryPolicyTests
     public void Two_classes_beside_a_cache_get_no_more_than_one(long heap)
     {
         var policy = new MemoryPolicy(heap);
-        var alone = policy.SharedClassBytes(foreignBytes: heap / 3, otherBytes: 0, otherClassBytes: 0);
+        var alone = policy.CeilingBytes(foreignBytes: heap / 3, otherBytes: 0, otherClassBytes: 0, isClass: true);
 
-        var second = policy.SharedClassBytes(foreignBytes: heap / 3, alone / 2, otherClassBytes: alone / 2);
+        var second = policy.CeilingBytes(foreignBytes: heap / 3, alone / 2, otherClassBytes: alone / 2, isClass: true);
 
         Assert.InRange(second, (alone / 2) - 10, (alone / 2) + 10);
     }

@@ -92,6 +92,10 @@ internal sealed record Promise(string Name, string Explanation)
         "a full heap leaves no trace",
         "A class that keeps its size goes on. One that grows is told whose heap is full. No operator is needed later.");
 
+    public static readonly Promise OutgrownHeap = new(
+        "one full heap stops no write",
+        "The state grows on the others. That process lives, fails its status, and catches up when it has memory.");
+
     public static readonly Promise MachineWaits = new(
         "a state machine that waits for disk space is no worse than an exit",
         "Its server answers at once, hands its leadership over and reports the fault. Later it goes on by itself.");

@@ -39,6 +39,7 @@ internal sealed class EmbeddedProgram
     // The asynchronous machines of the last start. Each leaves its state to the next one, whatever the directory is.
     private readonly Dictionary<GroupId, SlowMachine<string?>> _slow = [];
     private RaftNode? _node;
+    private MemoryBudget? _budget;
     private bool _isInstalled;
 
     public EmbeddedProgram(
@@ -75,6 +76,14 @@ internal sealed class EmbeddedProgram
 
     /// <summary>The application's own objects. Each start builds them again.</summary>
     public long CacheBytes { get; set; }
+
+    /// <summary>The heap beside a cache. A store's values are real, so it gets a small one to outgrow.</summary>
+    public long HeapBytes => _settings is { Ending: EmbeddedEnding.OutgrownHeap, Entry: EmbeddedEntry.Store }
+        ? SmallHeapBytes
+        : LargeHeapBytes;
+
+    /// <summary>The cache, and the memory of the node.</summary>
+    public long LiveBytes => CacheBytes + _budget!.UnmovableBytes;
 
     /// <summary>Whether the asynchronous machines must wait before they change their state.</summary>
     public bool IsMachineDiskFull { get; set; }
@@ -138,7 +147,7 @@ internal sealed class EmbeddedProgram
             platform = platform with { Network = new NamedPeers(platform.Network, IsMember, host => host) };
         if (_settings.Ending == EmbeddedEnding.SmallHeap)
             platform = platform with { Memory = new MemoryBudget(SmallHeapBytes) };
-        if (_settings.Ending == EmbeddedEnding.FullHeap)
+        if (_settings.Ending is EmbeddedEnding.FullHeap or EmbeddedEnding.OutgrownHeap)
             platform = WithCache(platform);
         _node = await (_settings.Entry is EmbeddedEntry.Store or EmbeddedEntry.Class ? StartStoreAsync(platform)
             : IsHosted ? StartHostedAsync(platform)
@@ -148,11 +157,8 @@ internal sealed class EmbeddedProgram
 
     private NodePlatform WithCache(NodePlatform platform)
     {
-        MemoryBudget? budget = null;
-        budget = new MemoryBudget(LargeHeapBytes, LiveBytes);
-        return platform with { Memory = budget, LiveHeapBytes = _ => LiveBytes() };
-
-        long LiveBytes() => CacheBytes + budget!.UnmovableBytes;
+        _budget = new MemoryBudget(HeapBytes, () => LiveBytes);
+        return platform with { Memory = _budget, LiveHeapBytes = _ => LiveBytes };
     }
 
     private bool IsMember(string address) => _founders.Members.Any(member => member.Address == address);

@@ -36,13 +36,13 @@ internal sealed class PassingFullHeap(EmbeddedCluster cluster, IDecisions choose
             [.. cluster.Programs.Where(program => program == first || Swarm.Often(choose, "also crowded"))];
         var cachePercent = Swarm.Pick(choose, "cache", 70, 78, 90);
         foreach (var program in crowded)
-            program.CacheBytes = EmbeddedProgram.LargeHeapBytes * cachePercent / 100;
+            program.CacheBytes = program.HeapBytes * cachePercent / 100;
         if (Swarm.Often(choose, "restart with the cache"))
             cluster.Start(crowded);
 
         for (var write = 1; write <= SteadyWrites; write++)
             WriteSteadily(write);
-        if (hasClass && cachePercent >= FullPercent)
+        if (hasClass && cachePercent >= FullPercent && crowded.Length > 1)
             RequireHeldBack(crowded);
 
         Array.ForEach(crowded, program => program.CacheBytes = 0);

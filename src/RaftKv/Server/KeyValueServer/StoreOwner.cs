@@ -9,14 +9,17 @@ namespace RaftKv.Server;
 /// <summary>Answers the questions of the replica and its node for a store, each from the part that knows.</summary>
 [SuppressMessage("Design", "CA1001", Justification = "The replica sets the memory of its log to 0 when it stops.")]
 internal sealed class StoreOwner(
-    KvOptions options, KvStateMachine machine, MemoryAccount account, MemoryGuard memory, MemoryWarnings warnings,
-    LiveSettings settings, LeaderMaintenance maintenance, WaitingWatches watches, ClassServer? hosted) : IReplicaOwner
+    KvOptions options, KvStateMachine machine, MemoryAccount account, MemoryGuard memory, VoterHeaps heaps,
+    MemoryWarnings warnings, LiveSettings settings, LeaderMaintenance maintenance, WaitingWatches watches,
+    ClassServer? hosted) : IReplicaOwner
 {
     private readonly MemoryHold _log = new(account, MemoryUse.Log);
 
     public TurnShare ApplyShare => machine.Turns.Applying;
 
     public bool IsWorkerBusy => hosted is { IsWorkerBusy: true };
+
+    public string? LackOfMemory => heaps.LackOfMemory;
 
     public bool WantsSnapshot => hosted is { WantsSnapshot: true };
 
@@ -48,6 +51,8 @@ internal sealed class StoreOwner(
     public string? Difference => hosted?.WhyNoBackup;
 
     public bool Differs(NodeId member) => hosted?.Agreement.IsKnownToDiffer(member) == true;
+
+    public bool IsShortOfMemory(NodeId member) => heaps.IsShort(member);
 
     public void RetryScratch() => options.ValueMemory?.Retry();
 

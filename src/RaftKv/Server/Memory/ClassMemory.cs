@@ -16,7 +16,7 @@ namespace RaftKv.Server;
 /// the shortage. An earlier figure may be far too low, after a replay or a burst.
 /// </remarks>
 internal sealed partial class ClassMemory(
-    IReplica replica, KvStateMachine machine, MemoryGuard memory, MemoryAccount account, HeapMonitor heap,
+    IReplica replica, KvStateMachine machine, MemoryGuard memory, MemoryAccount account, VoterHeaps heaps,
     NodePlatform platform)
 {
     private const int WarningPercent = 80;
@@ -74,7 +74,7 @@ internal sealed partial class ClassMemory(
 
     /// <summary>A voter whose heap has no room for the class to grow; <see langword="null"/> if all have.</summary>
     private NodeId? CrowdedMember =>
-        account.LimitBytes == 0 ? null : heap.FullVoterOf(Raft) ?? (FreeInBudget > 0 ? null : Raft.Id);
+        account.LimitBytes == 0 ? null : heaps.FullVoter ?? (FreeInBudget > 0 ? heaps.DispensableVoter : Raft.Id);
 
     /// <summary>Each class gets only a part of the rest, because the others grow until their next surveys.</summary>
     private long FreeInBudget => account.Budget is { } budget
@@ -84,8 +84,8 @@ internal sealed partial class ClassMemory(
 
     /// <summary>The size at which <see cref="FreeInBudget"/> ends, if nothing else in the process changes.</summary>
     private long LimitInBudget => account is { Budget: { } budget, LimitBytes: > 0 }
-        ? account.Policy.SharedClassBytes(
-            budget.ForeignBytes, budget.BytesOf(MemoryUse.Keys) - Size, Math.Max(0, budget.ClassBytes - Size))
+        ? Math.Min(
+            account.Policy.StoreBytes - budget.BytesOf(MemoryUse.Keys) + Size, budget.CeilingOf(Size, isClass: true))
         : long.MaxValue;
 
     /// <summary>Adds the cause to a refusal. The replicas know only that the leader has found no space.</summary>
@@ -109,7 +109,7 @@ internal sealed partial class ClassMemory(
         if (!Leads || CrowdedMember is not { } member)
         {
             _shortage = null;
-            return Math.Max(0, FreeInBudget) + steadyBytes;
+            return Math.Max(0, Math.Min(FreeInBudget, heaps.FreeBytes)) + steadyBytes;
         }
 
         if (_shortage?.Term != Raft.Term)
@@ -122,6 +122,8 @@ internal sealed partial class ClassMemory(
         if (State.Object.CommandsSurveyed >= _shortage.Commands)
             _shortage.Bytes ??= Size;
         var free = (_shortage.Bytes ?? Size) + steadyBytes - Size;
+        if (free <= 0 && heaps.TryOutgrow())
+            return FreeInProcess();
         // Refused commands make little garbage, so no collection would show that the application has freed memory.
         if (free <= 0 && account.Budget?.BytesOf(MemoryUse.Keys) < account.Policy.StoreBytes)
             platform.LiveHeapBytes?.Invoke(true);

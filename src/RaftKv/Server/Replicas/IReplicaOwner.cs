@@ -27,6 +27,9 @@ internal interface IReplicaOwner
     /// <summary>Says that the user's code waits for disk space; <see langword="null"/> if it does not.</summary>
     string? LackOfSpace => null;
 
+    /// <summary>Says that a follower lacks the memory for more commands; <see langword="null"/>: no.</summary>
+    string? LackOfMemory => null;
+
     /// <summary>Waits until no call of the state machine runs any more. The replica has stopped by then.</summary>
     Task WaitForCallsAsync() => Task.CompletedTask;
 
@@ -95,6 +98,9 @@ internal interface IReplicaOwner
 
     /// <summary>Whether this leader knows that the state of a member differs, so that it answers nobody.</summary>
     bool Differs(NodeId member) => false;
+
+    /// <summary>Whether this leader knows that a member has little memory for the state to grow.</summary>
+    bool IsShortOfMemory(NodeId member) => false;
 
     /// <summary>Lets the leader record the present members' version, before a change adds an unknown member.</summary>
     void RecordFormat()

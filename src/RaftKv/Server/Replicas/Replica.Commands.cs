@@ -8,14 +8,12 @@ namespace RaftKv.Server;
 // The ways in for a command. The folders Submissions and Unreadable have the rest.
 public sealed partial class Replica<TResult>
 {
-    internal Submissions<TResult> Submissions { get; }
+    /// <summary>A store has none.</summary>
+    internal UserCommands<TResult>? UserCommands { get; }
 
-    /// <summary>Checks the stored commands of a user's state machine; <see langword="null"/> for a store.</summary>
-    internal ReplayCheck<TResult>? Replay { get; }
+    string? IReplica.CommandFault => UserCommands?.Dropped.Fault;
 
-    string? IReplica.CommandFault => _dropped?.Fault;
-
-    string? IReplica.CommandWarning => _dropped?.Warning;
+    string? IReplica.CommandWarning => UserCommands?.Dropped.Warning;
 
     /// <summary>
     /// Proposes a command if this replica leads. The only voter of a group first waits for its own election. The caller
@@ -47,6 +45,7 @@ public sealed partial class Replica<TResult>
     /// <see cref="ProposalStatus.Refused"/> if the leader's build cannot read it.
     /// </returns>
     /// <exception cref="ArgumentException">See <see cref="ProposeAsync"/>. Or the timeout is not positive.</exception>
+    /// <exception cref="NotSupportedException">This replica belongs to a store. Use a Clerk instead.</exception>
     public Task<ProposalOutcome<TResult>> SubmitAsync(ReadOnlyMemory<byte> command, TimeSpan? timeout = null) =>
         SubmitOrCancelAsync(command, timeout ?? _options.Raft.CallTimeout, CancellationToken.None);
 
@@ -55,11 +54,13 @@ public sealed partial class Replica<TResult>
         ReadOnlyMemory<byte> command, TimeSpan timeout, CancellationToken cancellationToken)
     {
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
+        if (UserCommands is not { Submissions: var submissions })
+            throw new NotSupportedException("A store takes its commands from a Clerk, or from KvServer.ExecuteAsync.");
         if (WhyRefused(command) is { } problem)
             throw new ArgumentException(problem);
         return HasStopped() ? Task.FromResult(Stopped<TResult>())
             : _machine.DiskWait is { IsWaiting: true } ? Task.FromResult(_machineWaits)
-            : Submissions.SubmitAsync(command, timeout, cancellationToken, _machine.DiskWait?.Token ?? default);
+            : submissions.SubmitAsync(command, timeout, cancellationToken, _machine.DiskWait?.Token ?? default);
     }
 
     /// <summary>Proposes a command that is known to be readable and small enough.</summary>
@@ -86,44 +87,23 @@ public sealed partial class Replica<TResult>
 
     internal void ScheduleTurn() => _inbox.ScheduleTurn();
 
-    /// <summary>Why this replica stores no such command of another server; <see langword="null"/> if it does.</summary>
-    internal string? WhyForeignRefused(ReadOnlyMemory<byte> command) =>
-        WhyTooLong(command) ?? WhyForeignUnreadable(command);
+    internal string? WhyTooLong(ReadOnlyMemory<byte> command) => command.Length > MaxCommandBytes
+        ? $"The command has {command.Length} bytes; the limit is {MaxCommandBytes}."
+        : null;
 
     void IReplica.Receive(NodeId from, CommandMessage message)
     {
-        // A store admits its commands by its own rules, which nothing may bypass.
-        if (_dropped is null || _raft.IsWithdrawn)
-            return;
-        switch (message)
-        {
-            case ForwardedCommand offer:
-                _placer.Receive(from, offer);
-                break;
-            case CommandPlacement placement:
-                Submissions.Place(from, placement);
-                break;
-            case DroppedEntry report:
-                _dropped.Receive(from, report);
-                break;
-            case SuspectSnapshot warning:
-                _dropped.Receive(warning);
-                break;
-        }
+        if (!_raft.IsWithdrawn)
+            UserCommands?.Receive(from, message);
     }
 
     /// <summary>Checks a command of this server's own caller, who gets any exception of the check.</summary>
     private string? WhyRefused(ReadOnlyMemory<byte> command) => WhyTooLong(command) ?? _machine.WhyUnreadable(command);
 
-    private string? WhyTooLong(ReadOnlyMemory<byte> command) => command.Length > MaxCommandBytes
-        ? $"The command has {command.Length} bytes; the limit is {MaxCommandBytes}."
-        : null;
-
     /// <summary>An exception of a store's own check is a fault, and says nothing about the command.</summary>
-    private string? WhyForeignUnreadable(ReadOnlyMemory<byte> command) =>
-        _dropped is null ? _machine.WhyUnreadable(command) : ForeignCommand.WhyUnreadable(_machine, command);
-
-    private long AcceptedThrough => _dropped is null ? 0 : _options.AcceptRefusedThroughEntry;
+    private string? WhyUnreadable(in LogEntry entry) => entry.Kind != EntryKind.Command ? null
+        : UserCommands is { } commands ? commands.WhyUnreadable(entry)
+        : _machine.WhyUnreadable(entry.Data);
 
     private bool AwaitsOwnElection => _raft is { Role: not Role.Leader, IsOnlyVoter: true, IsWithdrawn: false };
 
@@ -141,13 +121,13 @@ public sealed partial class Replica<TResult>
         foreach (ref readonly var entry in message.AppendEntries.Entries.Span)
         {
             var isTooLong = entry.Data.Length > MaxCommandBytes;
-            var problem = isTooLong ? $"has {entry.Data.Length} bytes; the limit is {MaxCommandBytes}"
-                : entry.Kind != EntryKind.Command || entry.Index.Value <= AcceptedThrough ? null
-                : WhyForeignUnreadable(entry.Data);
+            var problem = isTooLong
+                ? $"has {entry.Data.Length} bytes; the limit is {MaxCommandBytes}"
+                : WhyUnreadable(entry);
             if (problem is null)
                 continue;
             Notices.Refused(message.From, $"entry {entry.Index}{(isTooLong ? "" : ":")} {problem}");
-            _dropped?.Report(message, entry.Index, isTooLong ? $"it {problem}" : problem);
+            UserCommands?.Dropped.Report(message, entry.Index, isTooLong ? $"it {problem}" : problem);
             return true;
         }
 

@@ -70,7 +70,7 @@ public sealed partial class Replica<TResult>
         _observer?.Restored(snapshot);
         Notices.SnapshotRestored(snapshot);
         _pending.Skipped(snapshot.Index);
-        Submissions.Restored(snapshot);
+        UserCommands?.Submissions.Restored(snapshot);
         _pendingReads.Applied(Applied);
         _inbox.ScheduleTurn();
     }
@@ -96,13 +96,13 @@ public sealed partial class Replica<TResult>
                 _pending.Deposed();
             if (!_raft.ExpectsLeader)
                 _pendingReads.LeaderLost(_raft.CommitIndex);
-            if (_dropped is { IsHeldUpForGood: true })
+            if (UserCommands is { Dropped.IsHeldUpForGood: true })
                 _pendingReads.EndAfter(_raft.CommitIndex, new(ReadStatus.Busy, _raft.Leader));
             if (!_raft.AwaitsLeader)
                 NextLeader.Release();
             if (!Pacing.PacesCommands)
                 Pacing.Paced.Release();
-            Submissions.OfferUnsent();
+            UserCommands?.Submissions.OfferUnsent();
             NextTurn.Release();
             _silence.TurnEnded();
             _stall.TurnEnded();
@@ -196,7 +196,7 @@ public sealed partial class Replica<TResult>
     {
         Traces?.Decide(result, _raft);
         _pending.Decide(result, _raft.Leader);
-        _placer.Decide(result);
+        UserCommands?.Placer.Decide(result);
     }
 
     private void DecideRead(in ReadResult result)

@@ -56,8 +56,6 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     private readonly CommitNotice _commitNotice;
     private readonly LeaderSilence _silence;
     private readonly CommitStall _stall;
-    private readonly CommandPlacer<TResult> _placer;
-    private readonly DroppedEntries? _dropped;
     private bool _stopped;
     private string? _fault;
 
@@ -78,17 +76,13 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _raft = new Raft(options.Raft, recovered, platform.Entropy.Below, Now());
         Notices = new(name, _raft, options, logger, platform.Time, _monitor, peers, observer);
         if (createOwner is null)
-        {
-            _dropped = new(this, _raft, peers, Notices, Now);
-            Replay = new(machine, _raft, options.AcceptRefusedThroughEntry);
-        }
-
+            UserCommands = new(this, machine, peers, options.AcceptRefusedThroughEntry, platform.Time);
         var space = new SnapshotSpace(this, persister, () => machine.StateBytes);
         Spill = new(this, _raft, persister.Spill, options, Notices);
         Pacing = new(this, _raft, options, space, () => Snapshots!.IsSaving);
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, Pacing, recovered.Snapshot);
         Backups = new(this, _raft, machine, persister, Snapshots, Notices, Now);
-        SnapshotTransfers = new(this, _raft, persister, options, space, _dropped);
+        SnapshotTransfers = new(this, _raft, persister, options, space, UserCommands?.Dropped);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill, Storage);
@@ -99,8 +93,6 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Leadership = new(this, peers, platform.Time);
         Condition = new(this, _raft, new(this, _raft, peers.Others, Now), new(_raft, peers.Others), Now);
         _inbox = new(platform, memory, Now, RunTurn);
-        _placer = new(this, _raft, peers);
-        Submissions = new(this, _raft, peers, _placer, _dropped, platform.Time);
         Applier = new(this, _raft, machine, _inbox, _monitor, peers, observer, options.SnapshotEveryEntries)
         {
             Applied = recovered.Snapshot.Index,
@@ -223,7 +215,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     IReadOnlyList<StateHash> IReplica.StateHashes => Applier.Hashes;
 
     /// <summary>Whether callers are waiting for the outcome of a proposal.</summary>
-    public bool HasWaiting => _pending.Count > 0 || Submissions.Count > 0;
+    public bool HasWaiting => _pending.Count > 0 || UserCommands?.Submissions.Count > 0;
 
     /// <summary>Whether the replica has stopped.</summary>
     public bool IsStopped => _stopped;
@@ -253,6 +245,12 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
             if (Disk.Refuses(message.AppendEntries.Entries.Span))
             {
                 _raft.NoteRefused(message, "its disk is full");
+                return;
+            }
+
+            if (Owner.LackOfMemory is not null)
+            {
+                _raft.NoteRefused(message, "its heap is full");
                 return;
             }
 
@@ -355,7 +353,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _persister.Account.Remove(Disk);
         _persister.Dispose();
         _pending.Stop();
-        Submissions.Dispose();
+        UserCommands?.Submissions.Dispose();
         _pendingReads.Stop();
         _transfers.Stop();
         NextLeader.Release();

@@ -47,7 +47,7 @@ internal sealed class ReplicaApplier<TResult>(
                 break;
             var wasBegun = replica.State.Stage == StateStage.Applying;
             if (!wasBegun)
-                replica.Replay?.Admit(entry);
+                replica.UserCommands?.Replay.Admit(entry);
             if (Share is { HasBudget: false } || !TryApply(entry, out var result))
             {
                 ContinueLater();
@@ -60,7 +60,7 @@ internal sealed class ReplicaApplier<TResult>(
                 observer?.Applied(entry);
             replica.Traces?.Applied(entry.Index);
             replica.Proposals.Applied(entry.Index, entry.Term, result);
-            replica.Submissions.Applied(entry, result);
+            replica.UserCommands?.Submissions.Applied(entry, result);
             monitor.Measure(TurnWork.Entry, entry.Index.Value, entry.Data.Length);
             _isSnapshotDue |= replica.Snapshots.CountApplied(entry);
             // Within a batch, the state is ahead of this entry.
@@ -87,7 +87,8 @@ internal sealed class ReplicaApplier<TResult>(
         if (last >= raft.CommitIndex || NeedsStateAfter(last))
             return null;
         var next = raft.Log[last.Next];
-        var isReady = next.Kind == EntryKind.Command && replica.Replay?.IsReadable(next) != false && MayApply(next);
+        var isReady = next.Kind == EntryKind.Command && replica.UserCommands?.Replay.IsReadable(next) != false
+            && MayApply(next);
         return isReady ? next : null;
     }
 

@@ -148,11 +148,11 @@ internal sealed class VoterDisks(
         }
     }
 
-    private static bool IsMajority(Raft raft, Func<NodeId, bool> counts) =>
+    public static bool IsMajority(Raft raft, Func<NodeId, bool> counts) =>
         raft.Configuration.Reached(voter => counts(voter) ? 1 : 0) > 0;
 
     /// <summary>Whether a voter helps to commit. The condition does not cover one that is silent.</summary>
-    private static bool IsPresent(Raft leader, NodeId voter) =>
+    public static bool IsPresent(Raft leader, NodeId voter) =>
         WasHeard(leader, voter, timeouts: 1) && !IsStuck(leader, voter);
 
     private static bool IsStuck(Raft leader, NodeId voter) =>

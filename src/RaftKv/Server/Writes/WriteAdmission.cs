@@ -11,7 +11,7 @@ namespace RaftKv.Server;
 /// answer, so all replicas must agree on it. <see cref="GrowthCeiling"/> puts that answer into the log.
 /// </remarks>
 internal sealed class WriteAdmission(
-    Raft raft, KvStateMachine machine, MemoryGuard memory, HeapMonitor heap, GrowthCeiling ceiling, DiskGuard disks,
+    KvStateMachine machine, MemoryGuard memory, VoterHeaps heaps, GrowthCeiling ceiling, DiskGuard disks,
     RefusalCounts refusals)
 {
     private readonly ResultGuard _results = new(machine, memory);
@@ -24,7 +24,9 @@ internal sealed class WriteAdmission(
     {
         var request = command.Request;
         var cost = ceiling.CostOf(request);
-        if (cost.HeapBytes > 0 && heap.FullVoterOf(raft) is { } full)
+        if (cost.HeapBytes > 0)
+            heaps.NoteWrite(memory.PendingBytes + cost.HeapBytes);
+        if (cost.HeapBytes > 0 && heaps.FullVoter is { } full)
             return Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
 
         if (disks.Judge(request, cost.QuotaBytes) is var (answer, member))

@@ -106,7 +106,7 @@ public sealed class SharedHeapTests
     });
 
     [Fact]
-    public void The_refusal_and_the_health_name_the_follower_whose_heap_is_full() => Rig.Run(async rig =>
+    public void The_refusal_and_the_health_name_a_follower_if_most_heaps_are_full() => Rig.Run(async rig =>
     {
         var liveBytes = new List<long>();
         var lab = new EntryLab(rig, Entry.ClassHost)
@@ -120,9 +120,9 @@ public sealed class SharedHeapTests
         };
         await lab.FoundAsync();
         var leader = lab[1].Raft.Leader.Value;
-        var full = (leader % 3) + 1;
+        var full = leader == 1 ? 2 : 1;
         Assert.Empty((await ReadinessAsync()).SharedProblems);
-        liveBytes[full - 1] = HeapBytes;
+        liveBytes[full - 1] = liveBytes[6 - leader - full - 1] = HeapBytes;
         await rig.SleepAsync(TimeSpan.FromSeconds(5));
 
         var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => AddAsync(lab, count: 50));

@@ -38,7 +38,7 @@ internal sealed class ReplicaHealth
         var data = read is null ? null : await _data.RunAsync();
         if (read is not null && Replica.Raft.Leader != NodeId.None)
             read = Replica.Owner.WhyReadsWait ?? read;
-        read = Replica.Owner.LackOfSpace ?? read;
+        read = Replica.Owner.LackOfSpace ?? Replica.Owner.LackOfMemory ?? read;
         // A replica without data fails each read, even if it hears a leader.
         if (read is not null && Replica.Raft.IsBlank)
             read = Replica.Raft.Leader == NodeId.None ? NoData : "this node has no data";

@@ -79,6 +79,8 @@ internal sealed class ReplicaCondition
 
     private long Patience => Raft.TimeoutsOfCondition * Timeout;
 
+    private bool RefusesCommands => _replica.Disk.IsLogFull || _replica.Owner.LackOfMemory is not null;
+
     /// <summary>For how long clients stay with a replica that fails: a hiccup, and the election after it.</summary>
     private long Grace => Math.Max(Patience, _raft.Options.Hiccup.Ticks + (TimeoutsOfElection * Timeout));
 
@@ -103,7 +105,7 @@ internal sealed class ReplicaCondition
     /// </summary>
     public void NoteArrival(Term term)
     {
-        var takesEntries = !_raft.AwaitsSnapshot && !_replica.Disk.IsLogFull && _replica.CommandFault is null;
+        var takesEntries = !_raft.AwaitsSnapshot && !RefusesCommands && _replica.CommandFault is null;
         if (term == _raft.Term && takesEntries && _replica.Applied >= _raft.CommitIndex)
             _advance.At = _now();
     }
@@ -204,7 +206,7 @@ internal sealed class ReplicaCondition
     private ConditionReport Diagnose(long now)
     {
         var cause = FindCause(now);
-        var storesNothing = _leader.IsGivenUp || _replica.Disk.IsLogFull || _raft.DiskDelay(now) >= Patience;
+        var storesNothing = _leader.IsGivenUp || RefusesCommands || _raft.DiskDelay(now) >= Patience;
         var isStuck = cause != ConditionCause.NoMember && (IsCutOff(now) || storesNothing);
         return new ConditionReport(isStuck ? MemberCondition.Stuck : MemberCondition.Behind, cause);
     }
@@ -216,6 +218,7 @@ internal sealed class ReplicaCondition
             : _raft.IsRemoved || (_raft.IsBlank && _raft.Leader == NodeId.None) ? ConditionCause.NoMember
             : _replica.Disk.Wait is not null || _replica.Disk.IsLogFull ? ConditionCause.DiskFull
             : _replica.Owner.LackOfSpace is not null ? ConditionCause.DiskFull
+            : _replica.Owner.LackOfMemory is not null ? ConditionCause.HeapFull
             : _raft.DiskDelay(now) >= Timeout ? ConditionCause.DiskHangs
             : _raft.Leader == NodeId.None ? ConditionCause.NoLeader
             : IsCutOff(now) ? ConditionCause.LeaderUnreachable

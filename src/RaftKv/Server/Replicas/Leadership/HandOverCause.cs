@@ -15,6 +15,9 @@ internal enum HandOverCause
     /// <summary>Its disk is short of space.</summary>
     ShortDisk,
 
+    /// <summary>The state has outgrown the heap that its application leaves to it.</summary>
+    FullHeap,
+
     /// <summary>Its state machine waits for disk space.</summary>
     MachineWaits,
 

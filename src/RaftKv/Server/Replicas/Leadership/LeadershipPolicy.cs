@@ -67,7 +67,7 @@ internal sealed class LeadershipPolicy(IReplica replica, ReplicaPeers peers, Tim
         var needsReady = cause is HandOverCause.Imbalance or HandOverCause.MachineWaits;
         return voter.Round > 0 && SilenceOf(voter) < 1 && Raft.ConditionOf(voter) != MemberCondition.Stuck
             && (!needsReady || (IsCurrent(voter) && voter.Match >= Raft.CommitIndex))
-            && (isUrgent || ShortageOf(voter) == DiskShortage.None)
+            && (isUrgent || (ShortageOf(voter) == DiskShortage.None && !replica.Owner.IsShortOfMemory(voter.Id)))
             && (!replica.Owner.Differs(voter.Id) || replica.Owner.Differs(Raft.Id))
             && peers.FailedSuccessors.Of(voter.Id).IsOver(Raft, isUrgent);
     }
@@ -80,7 +80,7 @@ internal sealed class LeadershipPolicy(IReplica replica, ReplicaPeers peers, Tim
         peers.WhyUnreachable(voter.Id) is null && (Raft.AnswersInTime(voter) || SilenceOf(voter) < 0.5),
         !replica.Owner.Differs(voter.Id),
         IsCurrent(voter),
-        ShortageOf(voter) < DiskShortage.Recent,
+        ShortageOf(voter) < DiskShortage.Recent && !replica.Owner.IsShortOfMemory(voter.Id),
         -peers.FailedSuccessors.Of(voter.Id).CountAt(Raft),
         peers.DiskOf(voter.Id) is not null,
         Raft.AnswersInTime(voter),

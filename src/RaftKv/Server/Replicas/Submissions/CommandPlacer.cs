@@ -4,7 +4,8 @@ using RaftKv.Wire;
 namespace RaftKv.Server;
 
 /// <summary>The leader's part of <see cref="Submissions{TResult}"/>: it appends and places commands.</summary>
-internal sealed class CommandPlacer<TResult>(Replica<TResult> replica, Raft raft, ReplicaPeers peers)
+internal sealed class CommandPlacer<TResult>(
+    Replica<TResult> replica, Raft raft, IReplicaMachine<TResult> machine, ReplicaPeers peers)
 {
     // The offers that the core has yet to decide, by the numbers of their proposals.
     private readonly Dictionary<long, (NodeId From, ForwardedCommand Offer)> _undecided = [];
@@ -14,7 +15,7 @@ internal sealed class CommandPlacer<TResult>(Replica<TResult> replica, Raft raft
     {
         if (raft.Configuration.Find(from) is null || !Leads(offer.Term))
             Answer(from, offer, ProposalStatus.NotLeader);
-        else if (replica.WhyForeignRefused(offer.Command) is { } problem)
+        else if (WhyRefused(offer.Command) is { } problem)
             Answer(from, offer, ProposalStatus.Refused, $"the leader refuses it: {CommandMessage.AsOneLine(problem)}");
         else
             Append(from, offer);
@@ -51,6 +52,9 @@ internal sealed class CommandPlacer<TResult>(Replica<TResult> replica, Raft raft
             Answer(from, offer, ProposalStatus.NotLeader);
     }
 
+    private string? WhyRefused(ReadOnlyMemory<byte> command) =>
+        replica.WhyTooLong(command) ?? ForeignCommand.WhyUnreadable(machine, command);
+
     private bool Leads(Term term) => raft.Role == Role.Leader && raft.Term == term;
 
     private void Answer(
@@ -58,7 +62,7 @@ internal sealed class CommandPlacer<TResult>(Replica<TResult> replica, Raft raft
     {
         var placement = new CommandPlacement(offer.Term, offer.Number, status, index, reason);
         if (to == raft.Id)
-            replica.Submissions.Place(to, placement);
+            replica.UserCommands!.Submissions.Place(to, placement);
         else
             peers.SendAboutCommand(to, placement);
     }

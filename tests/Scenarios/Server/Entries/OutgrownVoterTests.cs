@@ -1,0 +1,179 @@
+using RaftKv.Classes;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.Rigs;
+using RaftKv.Scheduling;
+using RaftKv.Server;
+using RaftKv.Wire;
+using Xunit;
+
+namespace RaftKv.Scenarios.Server.Entries;
+
+/// <summary>Three applications with heaps of their own host a class or a store, and some fill theirs.</summary>
+public sealed class OutgrownVoterTests
+{
+    private const int HeapBytes = 8 << 20;
+
+    private static readonly string _text = new('x', 20_000);
+
+    private readonly MemoryBudget[] _budgets = new MemoryBudget[4];
+    private readonly int[] _cachePercent = new int[4];
+    private Rig _rig = null!;
+    private EntryLab _lab = null!;
+    private Entry _entry;
+    private int _keys;
+
+    private int Leader => _lab.Replicas.Single(each => each.Raft.Role == Role.Leader).Raft.Id.Value;
+
+    private int Follower => (Leader % 3) + 1;
+
+    [Theory]
+    [InlineData(Entry.ClassHost, false)]
+    [InlineData(Entry.ClassHost, true)]
+    [InlineData(Entry.StoreHost, false)]
+    [InlineData(Entry.StoreHost, true)]
+    public void The_state_outgrows_one_full_heap_whose_process_lives_and_catches_up(Entry entry, bool leads) =>
+        Run(entry, async () =>
+        {
+            var full = leads ? Leader : Follower;
+            await FillAsync(full, percent: 86);
+
+            await GrowAsync(percent: 25);
+
+            Assert.InRange(LiveBytes(full), 0, HeapBytes * 0.93);
+            await _rig.SleepAsync(TimeSpan.FromSeconds(5));
+            Assert.Equal(new(MemberCondition.Stuck, ConditionCause.HeapFull), _lab[full].Condition.Report);
+            Assert.Contains($"the heap of node {full} is nearly", Assert.Single((await _lab.StatusAsync(full)).Faults));
+            Assert.False((await _lab.Hosted[full].Node.Health.CheckAsync()).ForReadiness().IsHealthy);
+
+            await FillAsync(full, percent: 0);
+            await _lab.SettleAsync();
+            Assert.Equal(_lab[Leader].Applied, _lab[full].Applied);
+            Assert.Empty((await _lab.StatusAsync(full)).Faults);
+        });
+
+    [Fact]
+    public void A_burst_between_two_surveys_stops_at_the_ceiling_of_a_follower() => Run(Entry.ClassHost, async () =>
+    {
+        var full = Follower;
+        await FillAsync(full, percent: 66);
+
+        await GrowAsync(percent: 26);
+
+        await _rig.SleepAsync(TimeSpan.FromSeconds(30));
+        Assert.InRange(100 * _budgets[Leader].ClassBytes / HeapBytes, 24, 28);
+        Assert.InRange(100 * _budgets[full].ClassBytes / HeapBytes, 10, 17);
+    });
+
+    [Theory]
+    [InlineData(Entry.ClassHost)]
+    [InlineData(Entry.StoreHost)]
+    public void A_voter_stays_behind_until_the_whole_state_fits_also_under_a_new_leader(Entry entry) =>
+        Run(entry, async () =>
+        {
+            var full = Follower;
+            await FillAsync(full, percent: 86);
+            await GrowAsync(percent: 5);
+            var (leader, stored) = (Leader, _lab[full].Raft.LastIndex);
+            await _lab[leader].TransferAsync(new NodeId(6 - leader - full));
+            await GrowAsync(percent: 12);
+            await _rig.SleepAsync(TimeSpan.FromSeconds(5));
+
+            await FillAsync(full, percent: 72);
+
+            Assert.NotEqual(leader, Leader);
+            Assert.Equal(stored, _lab[full].Raft.LastIndex);
+        });
+
+    [Theory]
+    [InlineData(Entry.ClassHost)]
+    [InlineData(Entry.StoreHost)]
+    public void A_state_that_keeps_its_size_leaves_nobody_behind(Entry entry) => Run(entry, async () =>
+    {
+        await GrowAsync(percent: 10);
+        var full = Follower;
+        await FillAsync(full, percent: 80);
+
+        for (var i = 0; i < 30; i++)
+        {
+            await _lab.WriteAsync(_text);
+            await _rig.SleepAsync(TimeSpan.FromSeconds(1));
+        }
+
+        Assert.Equal(_lab[Leader].Applied, _lab[full].Applied);
+    });
+
+    [Theory]
+    [InlineData(86)]
+    [InlineData(78)]
+    public void A_class_is_held_back_if_the_other_heaps_are_not_much_emptier(int otherPercent) =>
+        Run(Entry.ClassHost, async () =>
+        {
+            var full = Follower;
+            await FillAsync(6 - Leader - full, otherPercent);
+            await FillAsync(full, percent: 86);
+
+            var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => GrowAsync(percent: 10));
+
+            Assert.Contains("is nearly full", refusal.Message);
+            await _lab.SettleAsync();
+            Assert.True(_lab[full].Condition.IsCurrent);
+        });
+
+    [Fact]
+    public void A_full_voter_of_the_last_release_holds_a_class_back() => Run(
+        Entry.ClassHost,
+        async () =>
+        {
+            await _lab[Leader].TransferAsync(new NodeId(1));
+            await FillAsync(3, percent: 86);
+
+            var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => GrowAsync(percent: 10));
+
+            Assert.Contains("the heap of node 3 is nearly full", refusal.Message);
+        },
+        older: 3);
+
+    private void Run(Entry entry, Func<Task> test, int older = 0) => Rig.Run(async rig =>
+    {
+        var started = 0;
+        var last = new ProtocolVersions(ProtocolVersions.Supported.Oldest, ProtocolVersions.Supported.Oldest);
+        _rig = rig;
+        _entry = entry;
+        _lab = new EntryLab(rig, entry)
+        {
+            Configure = options => options.Replica.Raft.Id.Value == older ? options with { Versions = last } : options,
+            Adapt = platform =>
+            {
+                var id = ++started;
+                _budgets[id] = new MemoryBudget(HeapBytes, () => LiveBytes(id));
+                return platform with { Memory = _budgets[id], LiveHeapBytes = _ => LiveBytes(id) };
+            },
+        };
+        await _lab.FoundAsync();
+        await test();
+    });
+
+    private long LiveBytes(int id) => ((long)HeapBytes * _cachePercent[id] / 100) + _budgets[id].UnmovableBytes;
+
+    private async Task FillAsync(int id, int percent)
+    {
+        _cachePercent[id] = percent;
+        await _rig.SleepAsync(TimeSpan.FromSeconds(5));
+    }
+
+    private async Task GrowAsync(int percent)
+    {
+        await using var clerk = _lab.NewClerk();
+        var text = _text;
+        // A class counts with its objects and its snapshot.
+        var bytesPerText = text.Length * (_entry == Entry.ClassHost ? 3 : 1);
+        for (var left = HeapBytes / 100 * percent / bytesPerText; left > 0; left--)
+        {
+            if (_entry == Entry.ClassHost)
+                await new ReplicatedClient<Notes>(clerk).CallAsync(notes => notes.Add(text));
+            else
+                await clerk.PutAsync($"key{++_keys}", text);
+        }
+    }
+}
