@@ -74,7 +74,7 @@ internal sealed partial class ClassMemory(
 
     /// <summary>A voter whose heap has no room for the class to grow; <see langword="null"/> if all have.</summary>
     private NodeId? CrowdedMember =>
-        account.LimitBytes == 0 ? null : heaps.FullVoter ?? (FreeInBudget > 0 ? heaps.DispensableVoter : Raft.Id);
+        account.LimitBytes == 0 ? null : heaps.FullVoter ?? (FreeInBudget > 0 ? heaps.OutgrownVoter : Raft.Id);
 
     /// <summary>Each class gets only a part of the rest, because the others grow until their next surveys.</summary>
     private long FreeInBudget => account.Budget is { } budget

@@ -28,35 +28,34 @@ internal sealed class VoterHeaps(
     /// <summary>The memory of the leader's state, from its last notice until this replica has caught up.</summary>
     private long _leadersBytes;
 
-    /// <summary>The size of a store when this leader first met a voter that it could do without.</summary>
+    /// <summary>The size of a store when this leader first met a voter that it has outgrown.</summary>
     private long? _storeBytesAtShortage;
 
     /// <summary>A voter whose whole heap is nearly full, and that still takes commands.</summary>
     public NodeId? FullVoter => FindVoter(static (heaps, voter) => heaps.HoldsBack(voter));
 
-    /// <summary>A voter that the state has outgrown and that still takes commands, if a majority has memory.</summary>
-    public NodeId? DispensableVoter =>
-        _budget is not null && FindVoter(static (heaps, voter) => heaps.IsOutgrown(voter)) is { } outgrown
-        && VoterDisks.IsMajority(Raft, HasSpareMemory)
-            ? outgrown
-            : null;
+    /// <summary>A voter that the state has outgrown, and that still takes commands.</summary>
+    public NodeId? OutgrownVoter => _budget is null ? null : FindVoter(static (heaps, each) => heaps.IsOutgrown(each));
 
-    /// <summary>How far the state may grow until it reaches the lowest ceiling that a member has reported.</summary>
+    /// <summary>How far the state may grow until it reaches the lowest ceiling that a voter has reported.</summary>
     public long FreeBytes => _reports.Count == 0
         ? long.MaxValue
-        : _reports.Keys.Min(member => IsLeftBehind(member) ? null : CeilingOf(member) - StateBytes) ?? long.MaxValue;
+        : _reports.Keys.Where(member => Raft.Configuration.IsVoter(member) && !IsLeftBehind(member))
+            .Min(voter => CeilingOf(voter) - StateBytes) ?? long.MaxValue;
 
     /// <summary>Why this replica takes no commands; <see langword="null"/> if it takes them.</summary>
     public string? LackOfMemory => IsLeftBehind(Raft.Id)
-        ? $"the heap of {Raft.Id.Name} is nearly full, so it takes no commands until it has {NeededBytes >> 20} MiB "
-            + "for the state. Shrink the application's own objects, or give that process more memory"
+        ? $"the heap of {Raft.Id.Name} is nearly full, so it takes no commands until the state of "
+            + $"{(NeededBytes >> 20) + 1} MiB fits. Shrink the application's own objects or the state, or give that "
+            + "process more memory"
         : null;
 
     private Raft Raft => replica.Raft;
 
     private long StateBytes => machine.State.Memory.KeysBytes;
 
-    private long NeededBytes => Math.Max(StateBytes, _leadersBytes);
+    /// <summary>Its own state may exceed the ceiling a little. Otherwise it could never apply the deletions.</summary>
+    private long NeededBytes => Math.Max(_leadersBytes, StateBytes - (account.Policy.SpareBytes / 2));
 
     private long OwnCeilingBytes => account.IsHeapFull ? 0 : _budget!.CeilingOf(StateBytes, account.HostsClass);
 
@@ -64,11 +63,12 @@ internal sealed class VoterHeaps(
     public bool IsShort(NodeId voter) =>
         heap.IsFull(voter) || StateBytes + account.Policy.SpareBytes > CeilingOf(voter);
 
-    /// <summary>Lets the state grow without the voters that it has outgrown.</summary>
+    /// <summary>Lets the state grow without a voter that it has outgrown, if a majority has memory to spare.</summary>
     /// <returns>Whether a follower was left behind.</returns>
     public bool TryOutgrow()
     {
-        if (DispensableVoter is null)
+        if (Raft.Role != Role.Leader || OutgrownVoter is not { } voter
+            || !VoterDisks.IsMajority(Raft, HasSpareMemory))
             return false;
         if (IsOutgrown(Raft.Id))
         {
@@ -76,17 +76,18 @@ internal sealed class VoterHeaps(
             return false;
         }
 
-        foreach (var voter in Raft.Configuration.Voters.Where(IsOutgrown))
-            LeaveBehind(voter);
+        LeaveBehind(voter);
         return true;
     }
 
-    /// <summary>Notes a write that may add to a store. A store that keeps its size leaves no voter behind.</summary>
-    public void NoteWrite(long addedBytes)
+    /// <summary>Notes a write that may add keys. It leaves no voter behind while the store keeps its size.</summary>
+    /// <returns>The voter for whose heap the write must wait; <see langword="null"/> if it need not.</returns>
+    public NodeId? JudgeWrite()
     {
-        _storeBytesAtShortage = DispensableVoter is null ? null : _storeBytesAtShortage ?? StateBytes;
-        if (StateBytes + addedBytes > _storeBytesAtShortage + account.Policy.SteadyBytes)
+        _storeBytesAtShortage = OutgrownVoter is null ? null : _storeBytesAtShortage ?? StateBytes;
+        if (FullVoter is not null || StateBytes > _storeBytesAtShortage + account.Policy.SteadyBytes)
             TryOutgrow();
+        return FullVoter;
     }
 
     /// <summary>Tells all voters of a low ceiling, so that the next leader knows it, too. Call it regularly.</summary>
@@ -106,7 +107,7 @@ internal sealed class VoterHeaps(
             _storeBytesAtShortage = null;
         if (!isLeftBehind && !IsShort(Raft.Id) && OwnCeilingBytes >= memory.ShareBytes)
             return;
-        foreach (var voter in Raft.Configuration.Voters.Where(voter => voter != Raft.Id))
+        foreach (var voter in Raft.Configuration.Members.Select(member => member.Id).Where(IsOtherVoter))
             Send(voter, new HeapReport(OwnCeilingBytes, isLeftBehind));
     }
 
@@ -159,6 +160,8 @@ internal sealed class VoterHeaps(
 
     private long? CeilingOf(NodeId voter) =>
         _budget is null ? null : voter == Raft.Id ? OwnCeilingBytes : ReportOf(voter)?.CeilingBytes;
+
+    private bool IsOtherVoter(NodeId member) => member != Raft.Id && Raft.Configuration.IsVoter(member);
 
     private bool HoldsBack(NodeId voter) => heap.IsFull(voter) && !IsLeftBehind(voter);
 

@@ -24,9 +24,7 @@ internal sealed class WriteAdmission(
     {
         var request = command.Request;
         var cost = ceiling.CostOf(request);
-        if (cost.HeapBytes > 0)
-            heaps.NoteWrite(memory.PendingBytes + cost.HeapBytes);
-        if (cost.HeapBytes > 0 && heaps.FullVoter is { } full)
+        if (cost.HeapBytes > 0 && heaps.JudgeWrite() is { } full)
             return Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
 
         if (disks.Judge(request, cost.QuotaBytes) is var (answer, member))

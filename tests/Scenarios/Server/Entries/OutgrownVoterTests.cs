@@ -134,6 +134,90 @@ public sealed class OutgrownVoterTests
         },
         older: 3);
 
+    [Fact]
+    public void A_class_stops_at_the_ceiling_of_followers_that_it_needs() => Run(Entry.ClassHost, async () =>
+    {
+        var (first, second) = (Follower, 6 - Leader - Follower);
+        await FillAsync(first, percent: 55);
+        await FillAsync(second, percent: 55);
+
+        await Assert.ThrowsAsync<KvRejectedException>(() => GrowAsync(percent: 28));
+
+        // The ceiling is 18 %. A survey may come an eighth late, and a class may then add 1 %.
+        Assert.InRange(100 * _budgets[first].ClassBytes / HeapBytes, 17, 22);
+    });
+
+    [Fact]
+    public void A_voter_returns_when_the_store_has_shrunk() => Run(Entry.StoreHost, async () =>
+    {
+        var full = Follower;
+        await FillAsync(full, percent: 60);
+        await GrowAsync(percent: 29);
+        await _rig.SleepAsync(TimeSpan.FromSeconds(5));
+        Assert.False(_lab[full].Condition.IsCurrent);
+
+        await using var clerk = _lab.NewClerk();
+        for (var key = 1; key <= _keys; key++)
+            await clerk.DeleteAsync($"key{key}");
+
+        await _lab.SettleAsync();
+        Assert.Equal(_lab[Leader].Applied, _lab[full].Applied);
+    });
+
+    [Fact]
+    public void Overwrites_in_progress_are_no_growth() => Run(Entry.StoreHost, async () =>
+    {
+        await GrowAsync(percent: 10);
+        await _lab.WriteAsync(_text);
+        var full = Follower;
+        await FillAsync(full, percent: 78);
+
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => _lab.WriteAsync(_text, times: 3)));
+
+        await _lab.SettleAsync();
+        Assert.Equal(_lab[Leader].Applied, _lab[full].Applied);
+    });
+
+    [Fact]
+    public void A_put_to_the_servers_of_a_class_passes_beside_one_full_heap() => Run(Entry.ClassHost, async () =>
+    {
+        await FillAsync(Follower, percent: 86);
+        await using var clerk = _lab.NewClerk();
+
+        await clerk.PutAsync("key", "value");
+
+        Assert.Equal("value", await clerk.GetStringAsync("key"));
+    });
+
+    [Fact]
+    public void A_slow_leader_has_successors_if_all_have_little_memory() => Run(Entry.ClassHost, async () =>
+    {
+        for (var id = 1; id <= 3; id++)
+            await FillAsync(id, percent: 70);
+
+        Assert.Equal(2, _lab[Leader].Leadership.Candidates(HandOverCause.AppliesSlowly).Count());
+    });
+
+    [Fact]
+    public void A_class_outgrows_a_voter_that_is_being_removed() => Run(Entry.ClassHost, async () =>
+    {
+        var (leader, full) = (Leader, Follower);
+        var status = await _lab.StatusAsync(leader);
+        await FillAsync(leader, percent: 78);
+        await FillAsync(full, percent: 86);
+        await Assert.ThrowsAsync<KvRejectedException>(() => GrowAsync(percent: 10));
+        await _rig.SleepAsync(TimeSpan.FromSeconds(30));
+        var change = _lab[leader].ChangeMembershipAsync([new(MemberChangeKind.Remove, new NodeId(full))], false);
+        for (var i = 0; i < 1000 && !_lab[leader].Raft.Configuration.IsJoint; i++)
+            await Task.Yield();
+        Assert.True(_lab[leader].Raft.Configuration.IsJoint);
+
+        _cachePercent[leader] = 0;
+
+        Assert.Empty(_lab[leader].Owner.CompleteStatus(status).Faults);
+        await change;
+    });
+
     private void Run(Entry entry, Func<Task> test, int older = 0) => Rig.Run(async rig =>
     {
         var started = 0;

@@ -67,7 +67,7 @@ internal sealed class LeadershipPolicy(IReplica replica, ReplicaPeers peers, Tim
         var needsReady = cause is HandOverCause.Imbalance or HandOverCause.MachineWaits;
         return voter.Round > 0 && SilenceOf(voter) < 1 && Raft.ConditionOf(voter) != MemberCondition.Stuck
             && (!needsReady || (IsCurrent(voter) && voter.Match >= Raft.CommitIndex))
-            && (isUrgent || (ShortageOf(voter) == DiskShortage.None && !replica.Owner.IsShortOfMemory(voter.Id)))
+            && (isUrgent || ShortageOf(voter) == DiskShortage.None)
             && (!replica.Owner.Differs(voter.Id) || replica.Owner.Differs(Raft.Id))
             && peers.FailedSuccessors.Of(voter.Id).IsOver(Raft, isUrgent);
     }
