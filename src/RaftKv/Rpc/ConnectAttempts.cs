@@ -51,13 +51,25 @@ internal sealed class ConnectAttempts : IDisposable
     public bool IsConnecting => _current is not null || _isSkipping;
 
     /// <summary>Begins an attempt. Do not call it while <see cref="IsConnecting"/>.</summary>
-    public async void Begin()
+    public void Begin()
     {
         _currentTimer.FireIn(_timeout);
         _isSkipping = _skipsNext && _overdue is not null;
         _skipsNext = false;
-        if (_isSkipping)
-            return;
+        if (!_isSkipping)
+            Dial();
+    }
+
+    /// <summary>Cancels the attempts.</summary>
+    public void Dispose()
+    {
+        StartAfresh();
+        _currentTimer.Dispose();
+        _overdueTimer.Dispose();
+    }
+
+    private async void Dial()
+    {
         using var attempt = new CancellationTokenSource();
         _current = attempt;
         var result = await _network.ConnectAsync(_address, attempt.Token);
@@ -71,7 +83,10 @@ internal sealed class ConnectAttempts : IDisposable
             _lateResult = result;
             // The caller has already been told that this attempt failed.
             if (result.Connection is null)
+            {
+                StopSkipping();
                 return;
+            }
         }
         else
         {
@@ -84,12 +99,13 @@ internal sealed class ConnectAttempts : IDisposable
         _ended(result);
     }
 
-    /// <summary>Cancels the attempts.</summary>
-    public void Dispose()
+    /// <summary>Dials when the overdue attempt has ended, so that no caller waits while no attempt runs.</summary>
+    private void StopSkipping()
     {
-        StartAfresh();
-        _currentTimer.Dispose();
-        _overdueTimer.Dispose();
+        if (!_isSkipping)
+            return;
+        _isSkipping = false;
+        Dial();
     }
 
     private void OnTimeout()
@@ -115,6 +131,7 @@ internal sealed class ConnectAttempts : IDisposable
     {
         _overdueTimeout.Grow();
         TakeOverdue()?.Cancel();
+        StopSkipping();
     }
 
     private void StartAfresh()

@@ -124,6 +124,31 @@ public sealed class SlowConnectTests : IDisposable
         Assert.Equal(2, _world.Network.Dialled.Count);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_client_that_waits_for_an_overdue_attempt_dials_when_that_ends(bool fails)
+    {
+        SynchronizationContext.SetSynchronizationContext(_world.Platform.Loop);
+        var timeout = _world.Options.ConnectTimeout;
+        var results = new List<ConnectResult>();
+        var platform = _world.Platform with { Network = _network, Entropy = new LowestDraws() };
+        using var attempts = new ConnectAttempts(platform, "one", timeout, results.Add) { MayBeBalanced = true };
+        _network.Delay = fails ? timeout * 8.5 : Timeout.InfiniteTimeSpan;
+        _network.IsLost = true;
+        attempts.Begin();
+        _world.Time.Advance(timeout);
+        _world.Time.Advance(timeout * 7.25);
+        _network.Delay = TimeSpan.Zero;
+        _network.IsLost = false;
+        attempts.Begin();
+        Assert.Empty(_world.Network.Dialled);
+
+        _world.Time.Advance(timeout * 0.8);
+
+        Assert.Equal([false, true], results.Select(result => result.Connection is not null));
+    }
+
     private void Send()
     {
         // In xunit's context, the test would not end while an attempt to connect is running.
@@ -142,9 +167,19 @@ public sealed class SlowConnectTests : IDisposable
         }
     }
 
+    private sealed class LowestDraws : IEntropy
+    {
+        public int Below(int exclusiveMax) => 0;
+
+        public ulong NextUInt64() => 0;
+    }
+
     private sealed class SlowNetwork(RpcWorld world) : INetwork
     {
         public TimeSpan Delay { get; set; }
+
+        /// <summary>Whether an attempt that begins now fails after its delay.</summary>
+        public bool IsLost { get; set; }
 
         public int Running { get; private set; }
 
@@ -154,6 +189,7 @@ public sealed class SlowConnectTests : IDisposable
 
         public async ValueTask<ConnectResult> ConnectAsync(string address, CancellationToken cancellationToken)
         {
+            var reached = IsLost ? "nowhere" : address;
             Running++;
             MostRunning = Math.Max(MostRunning, Running);
             await Task.Delay(Delay, world.Time, cancellationToken).ConfigureAwait(
@@ -161,7 +197,7 @@ public sealed class SlowConnectTests : IDisposable
             Running--;
             return cancellationToken.IsCancellationRequested
                 ? new ConnectResult(null, "cancelled")
-                : await world.Network.ConnectAsync(address, cancellationToken);
+                : await world.Network.ConnectAsync(reached, cancellationToken);
         }
     }
 }
