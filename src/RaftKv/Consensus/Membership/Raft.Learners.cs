@@ -74,9 +74,11 @@ public sealed partial class Raft
             return ($"{behind}: it has received {received} of {sent.TotalBytes / Kilobyte} kB", received);
         }
 
-        if (learner.UnappliedKilobytes > 0)
+        // A learner that is behind reports 1 kB even if it has applied all its entries. That figure shows no advance.
+        var lacksEntries = learner.Match > LogIndex.Zero && learner.Match < CommitIndex;
+        if (learner.UnappliedKilobytes > (lacksEntries ? 1 : 0))
             return ($"{behind}: it has yet to load {learner.UnappliedKilobytes} kB", learner.UnappliedKilobytes);
-        return learner.Match > LogIndex.Zero && learner.Match < CommitIndex
+        return lacksEntries
             ? ($"{behind}: it has the entries up to {learner.Match}", learner.Match.Value)
             : (behind, 0);
     }
