@@ -196,7 +196,7 @@ internal static class SeedChecks
     public static SeedCheck RareBranches { get; } = new(
         "a rare branch", "RareBranchPhase.cs",
         "In a new cluster, a submitted command has a true outcome, a wiped learner gets its data, a removed member "
-        + "learns of that, and a failed transfer is reported")
+        + "learns of that, a failed transfer is reported, and useless hand-overs become rare")
     {
         DrawnBy = new("a fifth: the focus `aimed`", seed => seed.RareBranch is not null),
     };

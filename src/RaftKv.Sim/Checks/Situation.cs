@@ -253,6 +253,9 @@ internal enum Situation
 
     /// <summary>The successor of a transfer deposes the leader, and then is not elected.</summary>
     SuccessorLosesElection,
+
+    /// <summary>Several leaders in a row hand over, because each one applies more slowly than its followers.</summary>
+    SeveralLeadersHandOver,
 }
 
 /// <summary>The situations that one run has reached.</summary>

@@ -37,6 +37,7 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
             RareBranch.Removal => () => Remove(follower),
             RareBranch.MissedRemoval => () => RemoveUnheard(follower),
             RareBranch.LostTransfer => () => LoseTransfer(leader, follower),
+            RareBranch.SlowLeaders => new SlowLeaders(world, _cluster, situations).Run,
             _ => throw new InvalidOperationException($"{branch} has no script."),
         };
         script();

@@ -26,4 +26,7 @@ internal enum RareBranch
 
     /// <summary>The successor of a transfer crashes after it has deposed the leader.</summary>
     LostTransfer,
+
+    /// <summary>Each voter applies slowly as soon as it leads.</summary>
+    SlowLeaders,
 }

@@ -11,7 +11,7 @@ namespace RaftKv.Sim.Checks;
 /// </summary>
 internal sealed class HandOverPace(Raft raft, Scheduler scheduler)
 {
-    private const string Property = "the leadership does not go back and forth";
+    public const string Property = "the leadership does not go back and forth";
 
     private const int TimeoutsOfWindow = 24;
 
