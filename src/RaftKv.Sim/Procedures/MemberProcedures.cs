@@ -11,10 +11,6 @@ internal sealed class MemberProcedures(Site site)
 {
     private List<Machine> Nodes => site.Cluster.Nodes;
 
-    /// <summary>One short append in each round trip to a far learner may be less than the clients write.</summary>
-    private bool MayClientsOutpaceLink => site.Configuration.ClusterFaults.FarLatency > TimeSpan.Zero
-        && Nodes.Exists(node => node.Server?.Replica.Raft.Options is { MaxInflightAppends: 1, MaxAppendBytes: <= 64 });
-
     public bool Change()
     {
         if (site.Cluster.Shards > 0)
@@ -53,7 +49,7 @@ internal sealed class MemberProcedures(Site site)
     public void Add(Machine machine)
     {
         var attempts = 0;
-        site.Insist("client member add", () => TryAdd(machine, promotions: ++attempts));
+        site.Promote(machine, () => site.Insist("client member add", () => TryAdd(machine, promotions: ++attempts)));
     }
 
     /// <summary>Adds a new node, and does not wait until it has any entry.</summary>
@@ -72,9 +68,10 @@ internal sealed class MemberProcedures(Site site)
     public void ChangeVote(Machine machine, MemberChangeKind kind)
     {
         site.Say($"asks for the change {kind} {machine.Member.Id}");
-        var resumeClients = kind == MemberChangeKind.Promote && MayClientsOutpaceLink ? site.PauseClients() : null;
-        Insist(new(kind, machine.Member.Id), kind == MemberChangeKind.Promote ? MemberRole.Voter : MemberRole.Learner);
-        resumeClients?.Invoke();
+        if (kind == MemberChangeKind.Promote)
+            site.Promote(machine, () => Insist(new(kind, machine.Member.Id), MemberRole.Voter));
+        else
+            Insist(new(kind, machine.Member.Id), MemberRole.Learner);
         NoteVote(machine, kind);
     }
 

@@ -324,6 +324,51 @@ public sealed class FaultFalseAlarmTests
         }
     }
 
+    [Fact]
+    public void The_operator_pauses_clients_that_write_more_than_the_window_to_a_far_learner_carries()
+    {
+        var latency = _timeout / 2;
+        var site = FoundWithClerks(_calm with
+        {
+            Raft = _calm.Raft with { MaxInflightBytes = 1, MaxAppendBytes = 1 },
+            ClusterFaults = new() { FarLatency = latency },
+        });
+        var (world, members) = (site.World, new MemberProcedures(site));
+        var learner = site.Cluster.Nodes.First(node => node != site.Cluster.LeaderOf(0)?.Machine);
+        members.ChangeVote(learner, MemberChangeKind.Demote);
+        foreach (var voter in site.Cluster.Nodes)
+            world.Network.Link(voter.Host.Index, learner.Host.Index).ExtraLatency = latency;
+        Assert.True(world.RunUntil(() => !learner.Server!.Replica.Condition.IsCurrent, _timeout * 30));
+
+        members.ChangeVote(learner, MemberChangeKind.Promote);
+
+        Assert.Null(world.Failure);
+        Assert.Contains(learner, site.Cluster.Nodes);
+    }
+
+    /// <summary>Returns the site of a cluster whose Clerks work, and whose operator does nothing by itself.</summary>
+    private static Site FoundWithClerks(SeedConfiguration settings)
+    {
+        settings = settings with
+        {
+            Faults = settings.Faults with { Duration = _timeout * 1000 },
+            Operator = new()
+            {
+                Procedures = 0,
+                FirstProtocol = ProtocolVersions.Supported.Newest,
+                CommandFaultPercent = 0,
+            },
+        };
+        var (run, cluster) = Clusters.Create(settings);
+        var workload = new ClerkWorkload(run, cluster, settings);
+        var site = new Site(run.World, cluster, settings, workload, new SeedFaults(run, cluster, settings, workload));
+        Clusters.Start(run, cluster);
+        new OperatorProcedures(site).Run();
+        workload.Start();
+        run.World.RunFor(_timeout * 10);
+        return site;
+    }
+
     private static bool SendsSnapshot(Machine machine) => machine.Server?.Replica.Raft is { Role: Role.Leader } raft
         && raft.Followers.Any(each => each.State == ReplicationState.Snapshot);
 
