@@ -33,6 +33,9 @@ internal sealed class KnownCluster
     /// <summary>The fingerprint; 0 until the first replica has started.</summary>
     public ulong Founding => _founding;
 
+    /// <summary>The snapshots, members and options of the restore that has made the cluster; null: none has.</summary>
+    public string? RestoreInputs { get; set; }
+
     /// <summary>The first group, and then the shards.</summary>
     public IReadOnlyList<KnownGroup> Groups { get; }
 
@@ -118,11 +121,13 @@ internal sealed class KnownCluster
     }
 
     /// <summary>All replicas have the same fingerprint, and no other cluster has it.</summary>
+    /// <remarks>Restores with equal inputs share it. Their incarnations keep those clusters apart.</remarks>
     public void RequireFounding(string replica, ulong founding)
     {
         if (founding == 0 || founding == _founding)
             return;
-        if (_founding != 0 || !_all.TryAdd(founding, this))
+        var isTwin = RestoreInputs is not null && _all.GetValueOrDefault(founding)?.RestoreInputs == RestoreInputs;
+        if (_founding != 0 || !(isTwin || _all.TryAdd(founding, this)))
         {
             throw Promise.Identity.Broken($"{replica} belongs to {this}, but has the fingerprint of "
                 + (_all.GetValueOrDefault(founding)?._name ?? "another cluster"));

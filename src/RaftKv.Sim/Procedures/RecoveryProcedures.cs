@@ -203,8 +203,7 @@ internal sealed class RecoveryProcedures(Site site, BackupProcedures backups)
 
     private void RequireNoForeignCopy(KnownCluster old, Machine node)
     {
-        if (site.Retired.FindLast(each => each.Cluster != old) is not { Machine: not null } foreign
-            || Inspect(node, []).Copies.Count == 0)
+        if (site.ForeignTo(old) is not [.., var foreign] || Inspect(node, []).Copies.Count == 0)
             return;
         string[] copies = [CopyTo(node, foreign.Machine.FilesIn(foreign.Directory))];
         Promise.Refusal.Require(

@@ -81,6 +81,12 @@ internal sealed class RestoreProcedures(Site site, BackupProcedures backups)
         int? copies = namesCopies ? 1 + site.Choose.Choose("number", nodes.Length) : null;
         VerifiedPart[] parts = [.. backup.Parts.Select(each => each.Part)];
         var planned = backup.Shards > 0 ? new RestorePlacement(parts, founders, copies).Shards : [];
+        // Two backups of one snapshot are the same input, whenever they were saved.
+        var snapshots = parts.Select(part => (part.Members.Founding, part.Shard, part.Snapshot, part.Hash));
+        var members = nodes.OrderBy(node => node.Id).Select(node => (node.Id, node.Address));
+        var placement = planned.Select(ids => string.Join(',', ids));
+        cluster.RestoreInputs =
+            $"{string.Concat(snapshots)} on {string.Concat(members)} as {string.Join(' ', placement)}, bump {bump}";
         RequireRefusals(nodes[0], backup, RestoreAsync);
         site.InAnyOrder(nodes, node =>
         {

@@ -75,6 +75,14 @@ internal sealed class Site
     /// <summary>The directories that nodes of earlier clusters have left.</summary>
     public List<(Machine Machine, string Directory, int Id, KnownCluster Cluster)> Retired { get; } = [];
 
+    /// <summary>Those of them that have another fingerprint than a cluster, so that it must refuse them.</summary>
+    /// <remarks>
+    /// A node of an equal restore may join if it has not learned its incarnation.
+    /// <see cref="SecondIncarnationProcedures"/> judges that.
+    /// </remarks>
+    public (Machine Machine, string Directory, int Id, KnownCluster Cluster)[] ForeignTo(KnownCluster cluster) =>
+        [.. Retired.Where(each => each.Cluster != cluster && each.Cluster.Founding != cluster.Founding)];
+
     /// <inheritdoc cref="SimCluster.Lent"/>
     public Machine? Lent => _cluster.Lent;
 

@@ -16,7 +16,7 @@ internal sealed class StrangerProcedures(Site site, BackupProcedures backups, Da
     {
         site.Settle();
         var nodes = site.Cluster.Nodes;
-        var retired = site.Retired.Where(each => each.Cluster != site.Cluster).ToArray();
+        var retired = site.ForeignTo(site.Cluster);
         switch (site.Choose.Choose("stranger", 3))
         {
             case 0 when retired.Length > 0:

@@ -346,6 +346,33 @@ public sealed class FaultFalseAlarmTests
         Assert.Contains(learner, site.Cluster.Nodes);
     }
 
+    [Fact]
+    public void Two_restores_of_one_snapshot_on_the_same_members_may_have_one_fingerprint()
+    {
+        var site = FoundWithClerks(_calm);
+        var backups = new BackupProcedures(site);
+        backups.Insist();
+        Machine[] nodes = [.. site.Cluster.Nodes];
+        var (fingerprints, isRepeated) = (new HashSet<ulong>(), false);
+
+        // The operator keeps the ids in about half of the restores.
+        for (var restores = 0; restores < 20 && !isRepeated; restores++)
+        {
+            var copy = backups.Saved[0] with { Bytes = [.. backups.Saved[0].Bytes] };
+            var mapVersion = Succession.StopAll(site, backups);
+            new RestoreProcedures(site, backups).RestoreOn(nodes, copy, bump: null, mapVersion, lost: []);
+            site.Settle();
+            isRepeated = !fingerprints.Add(site.Cluster.Founding);
+        }
+
+        Assert.True(isRepeated);
+        site.Retired.RemoveAll(retired => retired.Cluster.Founding != site.Cluster.Founding);
+        for (var meetings = 0; meetings < 12; meetings++)
+            new StrangerProcedures(site, backups, new DamageProcedures(site)).Meet();
+        site.Settle();
+        Assert.Null(site.World.Failure);
+    }
+
     /// <summary>Returns the site of a cluster whose Clerks work, and whose operator does nothing by itself.</summary>
     private static Site FoundWithClerks(SeedConfiguration settings)
     {
