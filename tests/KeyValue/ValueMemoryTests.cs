@@ -277,6 +277,44 @@ public sealed class ValueMemoryTests
         Assert.InRange(_files[0].Reads, 1, state.History.Bytes / (state.Sizes.HistoryBlockBytes / 2));
     }
 
+    [Fact]
+    public void A_long_history_reuses_the_memory_of_its_old_blocks()
+    {
+        var (state, _) = WithLongHistory(ampleDiskBytes: 1L << 40);
+        // Compacted blocks leave their space in the file, which need not grow then.
+        state.Compact(state.Revision);
+        state.Unsaved.Restart();
+        state.DropCompacted(long.MaxValue);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        Overwrite(state, times: ManyKeys);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, state.History.Bytes / 2);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_reader_keeps_its_record_when_the_block_moves_to_the_disk(bool isCut)
+    {
+        var (state, _) = WithLongHistory(ampleDiskBytes: 1L << 40);
+        using var cut = state.History.Cut(state.History.Newest);
+        var record = isCut && cut.MoveNext() ? cut.Current.Bytes : state.History.Read(state.History.Newest).Bytes;
+        var expected = record.ToArray();
+
+        Overwrite(state, times: ManyKeys);
+
+        Assert.Equal(expected, record.ToArray());
+    }
+
+    private static void Overwrite(KvState state, int times)
+    {
+        KvKey key = "0000";
+        var value = Value(1, 900);
+        for (var write = 0; write < times; write++, state.Revision++)
+            state.Write(key, state.Store.Find(key), value, KvChange.Replace, 0);
+    }
+
     /// <summary>Writes each key twice, in scattered order, in a memory without a limit.</summary>
     private (KvState State, ValueMemory Memory) WithLongHistory(long ampleDiskBytes)
     {
