@@ -4,18 +4,18 @@ namespace RaftKv.Consensus;
 public sealed partial class Raft
 {
     /// <summary>Whether this server leads, and has not sent its commit index to a follower that keeps up.</summary>
-    internal bool HasUnannouncedCommit
-    {
-        get
-        {
-            foreach (var follower in _followers)
-            {
-                if (LacksCommit(follower))
-                    return true;
-            }
+    internal bool HasUnannouncedCommit => IsUnannounced(CommitIndex);
 
-            return false;
+    /// <summary>The same for the commit of an earlier entry.</summary>
+    internal bool IsUnannounced(LogIndex committed)
+    {
+        foreach (var follower in _followers)
+        {
+            if (LacksCommit(follower, committed))
+                return true;
         }
+
+        return false;
     }
 
     /// <summary>
@@ -30,15 +30,15 @@ public sealed partial class Raft
         OnCommitAdvanced();
     }
 
-    private bool LacksCommit(Progress follower) =>
-        Role == Role.Leader && follower.State == ReplicationState.Replicate && follower.SentCommit < CommitIndex;
+    private bool LacksCommit(Progress follower, LogIndex committed) =>
+        Role == Role.Leader && follower.State == ReplicationState.Replicate && follower.SentCommit < committed;
 
     private void AnnounceCommit()
     {
         foreach (var follower in _followers)
         {
             // A follower that is behind learns of the commit with its next entries.
-            if (LacksCommit(follower) && follower.Next > Log.LastIndex)
+            if (LacksCommit(follower, CommitIndex) && follower.Next > Log.LastIndex)
                 SendAppend(follower, ++_lastNumber, default);
         }
     }

@@ -109,6 +109,9 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// </summary>
     internal long NextLeaseDueMs => _state.Leases.NextDueMs;
 
+    /// <summary>The latest run of entries that have only renewed leases.</summary>
+    internal (LogIndex After, LogIndex Last) Renewals { get; private set; }
+
     /// <summary>A hash of the sessions with their remembered results.</summary>
     internal ulong SessionsHash => _state.Sessions.Digest;
 
@@ -201,6 +204,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         _applying = null;
         _result = default;
         _state.Command = default;
+        if (applied.Operation == KvOperation.KeepLease)
+            Renewals = (Renewals.Last.Next == index ? Renewals.After : index.Previous, index);
         Applied?.Invoke(index, applied, result);
         _state.TidyHistory();
         MeasureHistory();

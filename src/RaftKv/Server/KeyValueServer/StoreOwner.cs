@@ -47,6 +47,9 @@ internal sealed class StoreOwner(
 
     public string? Difference => hosted?.WhyNoBackup;
 
+    /// <summary>A renewal changes no key, and reads of leases go through the log.</summary>
+    public LogIndex LastVisible(LogIndex commit) => machine.Renewals.Last == commit ? machine.Renewals.After : commit;
+
     public bool Differs(NodeId member) => hosted?.Agreement.IsKnownToDiffer(member) == true;
 
     public void RetryScratch() => options.ValueMemory?.Retry();

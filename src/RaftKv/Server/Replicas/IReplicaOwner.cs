@@ -27,6 +27,12 @@ internal interface IReplicaOwner
     /// <summary>Says that the user's code waits for disk space; <see langword="null"/> if it does not.</summary>
     string? LackOfSpace => null;
 
+    /// <summary>
+    /// The last committed entry that a follower's watches and stale reads may show. Later ones need no
+    /// <see cref="CommitNotice"/>.
+    /// </summary>
+    LogIndex LastVisible(LogIndex commit) => commit;
+
     /// <summary>Waits until no call of the state machine runs any more. The replica has stopped by then.</summary>
     Task WaitForCallsAsync() => Task.CompletedTask;
 
