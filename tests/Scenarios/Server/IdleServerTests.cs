@@ -155,6 +155,52 @@ public sealed class IdleServerTests
         Assert.InRange(afterWrite - idle, 0, 4 + 4);
     });
 
+    [Fact]
+    public void A_renewal_costs_no_notice() => Rig.Run(async rig =>
+    {
+        var (cluster, clerk) = await StartAsync(rig, nodes: 3);
+        await clerk.ExecuteAsync(KvRequest.GrantLease(TimeSpan.FromHours(1), id: 7));
+
+        var ofPuts = await CountMessagesAsync(_put);
+        var ofRenewals = await CountMessagesAsync(KvRequest.RenewLease(7));
+
+        // Each saves two notices and their replies. One more round of heartbeats may fall into either count.
+        Assert.InRange(ofPuts - ofRenewals, (10 * 4) - 4, (10 * 4) + 4);
+        await rig.SleepAsync(cluster.Leader.Replica.Raft.Options.HeartbeatInterval * 2);
+        Assert.All(cluster.Servers, server => Assert.Equal(cluster.Leader.Replica.Applied, server.Replica.Applied));
+
+        async Task<long> CountMessagesAsync(KvRequest request)
+        {
+            await rig.SleepAsync(TimeSpan.FromMilliseconds(20));
+            var before = rig.World.Network.MessageCount;
+            for (var i = 0; i < 10; i++)
+            {
+                await clerk.ExecuteAsync(request);
+                await rig.SleepAsync(TimeSpan.FromMilliseconds(20));
+            }
+
+            return rig.World.Network.MessageCount - before;
+        }
+    });
+
+    [Fact]
+    public void Followers_get_the_notice_of_a_put_that_renewals_follow() => Rig.Run(async rig =>
+    {
+        var (cluster, clerk) = await StartAsync(rig, nodes: 3);
+        await clerk.ExecuteAsync(KvRequest.GrantLease(TimeSpan.FromHours(1), id: 7));
+        var renewal = KvRequest.RenewLease(7);
+
+        for (var round = 0; round < 10; round++)
+        {
+            KvRequest[] together = [renewal, _put, renewal, renewal];
+            await Task.WhenAll(together.Select(request => clerk.ExecuteAsync(request).AsTask()));
+            await rig.SleepAsync(TimeSpan.FromMilliseconds(20));
+
+            var revision = cluster.Leader.StateMachine.Revision;
+            Assert.All(cluster.Servers, server => Assert.Equal(revision, server.StateMachine.Revision));
+        }
+    });
+
     private static async Task<(LabCluster Cluster, Clerk Clerk)> StartAsync(
         Rig rig, int nodes, Func<KvServerOptions, KvServerOptions>? configure = null)
     {

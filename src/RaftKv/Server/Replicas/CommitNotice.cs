@@ -23,16 +23,17 @@ internal sealed class CommitNotice(Raft raft)
     /// Sets the deadline at the end of a turn. Each commit gets one notice, and another one for a follower that catches
     /// up after all others know it.
     /// </summary>
-    public void TurnEnded(long now)
+    public void TurnEnded(long now, IReplicaOwner owner)
     {
-        var isUnannounced = raft.HasUnannouncedCommit;
+        var commit = owner.LastVisible(raft.CommitIndex);
+        var isUnannounced = raft.IsUnannounced(commit);
         if (!isUnannounced)
             Deadline = long.MaxValue;
-        else if (raft.CommitIndex > _commit || !_wasUnannounced)
+        else if (commit > _commit || !_wasUnannounced)
             Deadline = now + DelayTicks;
         else if (Deadline <= now)
             Deadline = long.MaxValue;
-        _commit = raft.CommitIndex;
+        _commit = commit;
         _wasUnannounced = isUnannounced;
     }
 }

@@ -115,7 +115,7 @@ public sealed partial class Replica<TResult>
             if (!_stopped)
             {
                 CountLogMemory(Snapshots.LogBytes + SnapshotTransfers.QueuedBytes);
-                _commitNotice.TurnEnded(now);
+                _commitNotice.TurnEnded(now, Owner);
                 var deadlineOfCore = Math.Min(_raft.NextDeadline, _raft.HandOverDeadline);
                 _inbox.WakeAt(Math.Min(deadlineOfCore, Math.Min(_commitNotice.Deadline, Condition.Deadline)));
                 Spill.TurnEnded();
