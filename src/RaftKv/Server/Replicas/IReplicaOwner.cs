@@ -30,6 +30,12 @@ internal interface IReplicaOwner
     /// <summary>Says that a follower lacks the memory for more commands; <see langword="null"/>: no.</summary>
     string? LackOfMemory => null;
 
+    /// <summary>
+    /// The last committed entry that a follower's watches and stale reads may show. Later ones need no
+    /// <see cref="CommitNotice"/>.
+    /// </summary>
+    LogIndex LastVisible(LogIndex commit) => commit;
+
     /// <summary>Waits until no call of the state machine runs any more. The replica has stopped by then.</summary>
     Task WaitForCallsAsync() => Task.CompletedTask;
 
