@@ -49,6 +49,8 @@ public sealed class RenewalTests
             await rig.SleepAsync(Rig.Moment);
             Assert.Equal([600, 700, 0, 600], calls.Select(TtlOf));
             Assert.Equal(entries, cluster.Leader.Replica.Raft.LastIndex - before);
+            // The followers learn of a renewal's commit with the next heartbeat.
+            await rig.SleepAsync(cluster.Leader.Replica.Raft.Options.HeartbeatInterval + Rig.Moment);
             Assert.Single(cluster.Servers.Select(server => server.StateMachine.StateHash).Distinct());
         });
 
