@@ -31,11 +31,14 @@ internal sealed class VoterHeaps(
     /// <summary>The size of a store when this leader first met a voter that it has outgrown.</summary>
     private long? _storeBytesAtShortage;
 
+    /// <summary>Whether the state shares its heap with an application. Only then do the members report.</summary>
+    public bool AreShared => _budget is not null;
+
     /// <summary>A voter whose whole heap is nearly full, and that still takes commands.</summary>
     public NodeId? FullVoter => FindVoter(static (heaps, voter) => heaps.HoldsBack(voter));
 
     /// <summary>A voter that the state has outgrown, and that still takes commands.</summary>
-    public NodeId? OutgrownVoter => _budget is null ? null : FindVoter(static (heaps, each) => heaps.IsOutgrown(each));
+    public NodeId? OutgrownVoter => AreShared ? FindVoter(static (heaps, each) => heaps.IsOutgrown(each)) : null;
 
     /// <summary>How far the state may grow until it reaches the lowest ceiling that a voter has reported.</summary>
     public long FreeBytes => _reports.Count == 0
@@ -93,7 +96,7 @@ internal sealed class VoterHeaps(
     /// <summary>Tells all voters of a low ceiling, so that the next leader knows it, too. Call it regularly.</summary>
     public void Report()
     {
-        if (_budget is null || replica.IsStopped)
+        if (replica.IsStopped)
             return;
         foreach (var member in _reports.Keys.Where(member => ReportOf(member) is null).ToArray())
             _reports.Remove(member);
@@ -116,7 +119,7 @@ internal sealed class VoterHeaps(
         if (HeapReport.Read(message) is not { } report)
             return $"{sender.From} sent a malformed report of {message.Body.Length} bytes";
         var member = sender.From;
-        if (_budget is null || replica.IsStopped || Raft.Configuration.Find(member) is null)
+        if (replica.IsStopped || Raft.Configuration.Find(member) is null)
             return null;
         if (report.OutgrownBytes > 0)
         {
@@ -159,7 +162,7 @@ internal sealed class VoterHeaps(
         _reports.TryGetValue(member, out var last) && platform.Time.GetTimestamp() < last.Until ? last.Report : null;
 
     private long? CeilingOf(NodeId voter) =>
-        _budget is null ? null : voter == Raft.Id ? OwnCeilingBytes : ReportOf(voter)?.CeilingBytes;
+        !AreShared ? null : voter == Raft.Id ? OwnCeilingBytes : ReportOf(voter)?.CeilingBytes;
 
     private bool IsOtherVoter(NodeId member) => member != Raft.Id && Raft.Configuration.IsVoter(member);
 
