@@ -31,5 +31,11 @@ internal sealed record ClusterLife(ulong Founding, ulong Incarnation)
     public bool MayBe(ulong founding, ulong incarnation) =>
         !Differ(Founding, founding) && !Differ(Incarnation, incarnation);
 
+    /// <summary>Whether these ids are those of this cluster: one is known to be equal, and none to differ.</summary>
+    public bool Confirms(ulong founding, ulong incarnation) =>
+        MayBe(founding, incarnation) && (AreEqual(Founding, founding) || AreEqual(Incarnation, incarnation));
+
+    private static bool AreEqual(ulong one, ulong other) => one != 0 && one == other;
+
     private static bool Differ(ulong one, ulong other) => one != 0 && other != 0 && one != other;
 }

@@ -44,6 +44,31 @@ public sealed class JoiningScenarios
     });
 
     [Fact]
+    public void A_named_member_that_knows_only_its_incarnation_confirms_no_caller_without_one() => Run(lab =>
+    {
+        var right = lab.Found(1);
+        lab.PutAll(right, new string('v', 2_000));
+        var blank = lab.NewMachine(3);
+        lab.World.Network.Link(right[0].Host.Index, blank.Host.Index).Conditions = new() { BytesPerSecond = 4_000 };
+        blank.Serve(joins: true, others: right);
+        Announce(lab, right, blank);
+        lab.Sleep(3_000);
+        var joiner = lab.NewMachine(4);
+        joiner.Serve(joins: true, others: [.. right, blank]);
+        lab.Sleep(2_000);
+
+        // This founder needs the joiner's vote, so its cluster never gets an incarnation.
+        var wrong = lab.NewMachine(1);
+        Init(wrong, MembersOf([wrong, joiner]));
+        wrong.Serve();
+        lab.Sleep(5_000);
+
+        Assert.Equal(0UL, joiner.Server!.Node.Identity.Required);
+        Announce(lab, right, joiner);
+        AwaitJoin(lab, joiner, right);
+    });
+
+    [Fact]
     public void A_voter_without_data_sends_a_reader_elsewhere_at_once() => Run(lab =>
     {
         var nodes = lab.Found(3);

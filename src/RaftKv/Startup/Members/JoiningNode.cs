@@ -60,7 +60,7 @@ internal sealed partial class JoiningNode
         if (founding == 0 || (!KnowsNoCluster && kept.MayBe(founding, incarnation)))
             return true;
         // The named members may have been restored or recovered since they were first asked.
-        if (_named.Any(member => member.Address == caller || member.Cluster?.MayBe(founding, incarnation) == true))
+        if (_named.Any(each => each.Address == caller || each.Cluster?.Confirms(founding, incarnation) == true))
         {
             _life.Expect(founding, incarnation);
             return false;
@@ -113,7 +113,7 @@ internal sealed partial class JoiningNode
             var strangers = _strangers.Count;
             var answer = await calls.AskOneAsync(member.Address, cancellationToken: stopping);
             member.StrangersWhenAsked = strangers;
-            // A node outside the controller of a store with shards names only its incarnation.
+            // A member without data names only its incarnation, and so does a node outside a controller of shards.
             var told = new ClusterLife(answer.Status?.Configuration.Founding ?? 0, answer.Status?.Incarnation ?? 0);
             member.HasNamedCluster = told is not (0, 0);
             if (member.HasNamedCluster)
