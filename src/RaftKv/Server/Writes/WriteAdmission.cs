@@ -1,4 +1,3 @@
-using RaftKv.Consensus;
 using RaftKv.Diagnostics;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
