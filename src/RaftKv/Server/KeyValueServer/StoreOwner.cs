@@ -57,6 +57,8 @@ internal sealed class StoreOwner(
 
     public bool IsShortOfMemory(NodeId member) => heaps.IsShort(member);
 
+    public bool IsLeftBehind(NodeId member) => heaps.IsLeftBehind(member);
+
     public void RetryScratch() => options.ValueMemory?.Retry();
 
     public void DropState() => machine.Drop();

@@ -66,6 +66,11 @@ internal sealed class VoterHeaps(
     public bool IsShort(NodeId voter) =>
         heap.IsFull(voter) || StateBytes + account.Policy.SpareBytes > CeilingOf(voter);
 
+    /// <inheritdoc cref="IReplicaOwner.IsLeftBehind"/>
+    public bool IsLeftBehind(NodeId voter) => voter == Raft.Id
+        ? _leadersBytes > 0 && Raft.Role != Role.Leader && NeededBytes >= OwnCeilingBytes
+        : ReportOf(voter) is { IsLeftBehind: true };
+
     /// <summary>Lets the state grow without a voter that it has outgrown, if a majority has memory to spare.</summary>
     /// <returns>Whether a follower was left behind.</returns>
     public bool TryOutgrow()
@@ -169,10 +174,6 @@ internal sealed class VoterHeaps(
     private bool HoldsBack(NodeId voter) => heap.IsFull(voter) && !IsLeftBehind(voter);
 
     private bool IsOutgrown(NodeId voter) => StateBytes >= CeilingOf(voter) && !IsLeftBehind(voter);
-
-    private bool IsLeftBehind(NodeId voter) => voter == Raft.Id
-        ? _leadersBytes > 0 && Raft.Role != Role.Leader && NeededBytes >= OwnCeilingBytes
-        : ReportOf(voter) is { IsLeftBehind: true };
 
     /// <summary>A member of the last release reports no ceiling, so its silence says nothing.</summary>
     private bool HasSpareMemory(NodeId voter) => !IsShort(voter) && VoterDisks.IsPresent(Raft, voter)

@@ -108,6 +108,9 @@ internal interface IReplicaOwner
     /// <summary>Whether this leader knows that a member has little memory for the state to grow.</summary>
     bool IsShortOfMemory(NodeId member) => false;
 
+    /// <summary>Whether the state grows without a member, which has no memory for it.</summary>
+    bool IsLeftBehind(NodeId member) => false;
+
     /// <summary>Lets the leader record the present members' version, before a change adds an unknown member.</summary>
     void RecordFormat()
     {

@@ -168,7 +168,11 @@ public sealed partial class Replica<TResult>
             if (_stopped)
                 return;
             foreach (ref readonly var message in CollectionsMarshal.AsSpan(_effects.Messages))
-                Outbox.SendOrHold(message);
+            {
+                if (!IsWithheld(message.Message))
+                    Outbox.SendOrHold(message);
+            }
+
             if (_effects.Restore is { } snapshot)
                 _installer.Start(snapshot);
             SnapshotTransfers.Start(_effects);
@@ -185,6 +189,11 @@ public sealed partial class Replica<TResult>
         }
         while (!_effects.IsEmpty);
     }
+
+    /// <summary>A follower without memory drops entries and snapshots, but even reading them could end it.</summary>
+    private bool IsWithheld(in Message message) => Owner.IsLeftBehind(message.To)
+        && (message.Kind == MessageKind.InstallSnapshot
+            || (message.Kind == MessageKind.AppendEntries && !message.AppendEntries.Entries.IsEmpty));
 
     private void CountLogMemory(long bytes)
     {

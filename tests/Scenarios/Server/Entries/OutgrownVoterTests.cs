@@ -41,7 +41,10 @@ public sealed class OutgrownVoterTests
             await GrowAsync(percent: 25);
 
             Assert.InRange(LiveBytes(full), 0, HeapBytes * 0.93);
+            var traffic = _lab.Stores[full].Node.Links.TrafficOf(new NodeId(Leader))!;
+            var receivedBytes = traffic.ReceivedBytes;
             await _rig.SleepAsync(TimeSpan.FromSeconds(5));
+            Assert.InRange(traffic.ReceivedBytes - receivedBytes, 1, _text.Length);
             Assert.Equal(new(MemberCondition.Stuck, ConditionCause.HeapFull), _lab[full].Condition.Report);
             Assert.Contains($"the heap of node {full} is nearly", Assert.Single((await _lab.StatusAsync(full)).Faults));
             Assert.False((await _lab.Hosted[full].Node.Health.CheckAsync()).ForReadiness().IsHealthy);
