@@ -21,6 +21,7 @@ using Xunit;
 namespace RaftKv.SystemTests.StateMachines;
 
 /// <summary>Hosts with <c>AddReplicated</c> in this process, on sockets and files.</summary>
+[Collection(nameof(Environment.ExitCode))]
 public sealed class ClassHostTests : IDisposable
 {
     private readonly TemporaryDirectory _directory = new();

@@ -12,6 +12,7 @@ using Xunit;
 namespace RaftKv.SystemTests.StateMachines;
 
 /// <summary>The order of a server's start, stop and disposal among the other services of a host.</summary>
+[Collection(nameof(Environment.ExitCode))]
 public sealed class HostLifecycleTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(1);
@@ -27,6 +28,8 @@ public sealed class HostLifecycleTests : IDisposable
     [InlineData("machine")]
     public async Task Start_stop_and_disposal_may_overlap_in_any_order(string kind)
     {
+        // A server that has failed in an earlier test has set it for the whole process.
+        Environment.ExitCode = 0;
         await (await _rig.StartAsync(services => Add(services, kind, "Start=Init"))).StopAsync();
         string[] steps = ["start", "stop", "dispose"];
         var orders = from first in steps from second in steps from third in steps select new[] { first, second, third };

@@ -12,6 +12,7 @@ using Xunit;
 namespace RaftKv.SystemTests.StateMachines;
 
 /// <summary>Hosts of a user's state machine in this process, on sockets and files.</summary>
+[Collection(nameof(Environment.ExitCode))]
 public sealed class MachineHostTests : IDisposable
 {
     private static readonly GroupId _first = GroupId.First;

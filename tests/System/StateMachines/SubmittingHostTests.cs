@@ -7,6 +7,7 @@ using Xunit;
 namespace RaftKv.SystemTests.StateMachines;
 
 /// <summary>The calls of a hosted state machine that wait for a leader, and a stricter limit.</summary>
+[Collection(nameof(Environment.ExitCode))]
 public sealed class SubmittingHostTests : IDisposable
 {
     private static readonly GroupId _first = GroupId.First;
