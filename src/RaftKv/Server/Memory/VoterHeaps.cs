@@ -128,7 +128,8 @@ internal sealed class VoterHeaps(
             return null;
         if (report.OutgrownBytes > 0)
         {
-            _leadersBytes = member == Raft.Leader ? report.OutgrownBytes : _leadersBytes;
+            // This replica may not have heard of that leader yet. The present one corrects an outdated size.
+            _leadersBytes = report.OutgrownBytes;
             return null;
         }
 

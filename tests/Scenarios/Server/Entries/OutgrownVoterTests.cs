@@ -168,6 +168,21 @@ public sealed class OutgrownVoterTests
     });
 
     [Fact]
+    public void A_voter_heeds_the_notice_of_a_leader_that_it_does_not_know_yet() => Run(Entry.StoreHost, async () =>
+    {
+        var (full, other) = (Follower, 6 - Leader - Follower);
+        await FillAsync(full, percent: 86);
+        var link = _lab.Stores[other].Node.Links.LinkTo(new NodeId(full), _lab[other].Raft.Configuration)!;
+        link.Connect();
+        await _rig.SleepAsync(TimeSpan.FromSeconds(1));
+
+        link.Send(new HeapReport(HeapBytes, IsLeftBehind: false, OutgrownBytes: HeapBytes / 4), GroupId.First);
+
+        await _rig.SleepAsync(TimeSpan.FromSeconds(1));
+        Assert.NotNull(_lab[full].Owner.LackOfMemory);
+    });
+
+    [Fact]
     public void Overwrites_in_progress_are_no_growth() => Run(Entry.StoreHost, async () =>
     {
         await GrowAsync(percent: 10);
