@@ -6,11 +6,11 @@ namespace RaftKv.Hosting.Disk;
 /// </summary>
 internal sealed class DeletionPace(TimeProvider time)
 {
+    /// <summary>The log grows during the rests, so a disk with less free space gets none.</summary>
+    public const long LeastFreeBytes = 1 << 30;
+
     /// <summary>A rest is so much longer than its deletion, because other members may share the disk.</summary>
     private const int RestFactor = 4;
-
-    /// <summary>The log grows during the rests, so a disk with less free space gets none.</summary>
-    private const long LeastFreeBytes = 1 << 30;
 
     private static readonly TimeSpan _longestRest = TimeSpan.FromMilliseconds(250);
 

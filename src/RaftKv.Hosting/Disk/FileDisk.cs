@@ -14,6 +14,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     /// <summary>A starting node deletes its own files with this suffix.</summary>
     private const string TemporaryFileSuffix = ".tmp";
 
+    private const string ScratchPrefix = "values-";
+
     private readonly DataPaths _paths;
     private readonly FileStream _lock;
     private readonly FileStream? _logLock;
@@ -139,16 +141,21 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     public async ValueTask DeleteAsync(string name)
     {
         Task? freed = null;
+        long? scratchBytes = null;
         var freeBytes = FreeSpace.Unknown;
         await ChangeAsync(() =>
         {
+            if (name.StartsWith(ScratchPrefix, StringComparison.Ordinal))
+                scratchBytes = new FileInfo(PathOf(name)) is { Exists: true } scratch ? scratch.Length : 0;
             if (IsSegment(name))
                 _links.Remove(PathOf(name));
             freed = LargeFile.Delete(PathOf(name), Delete, Freeing);
             if (freed is not null)
                 freeBytes = (IsSegment(name) ? _freeSpaceOfLog : _freeSpace).Measure();
         });
-        if (freed is not null)
+        // Only a start deletes a scratch file. It loads its state meanwhile, if a second such file fits.
+        var mayGoOn = freeBytes - scratchBytes >= DeletionPace.LeastFreeBytes;
+        if (freed is not null && !mayGoOn)
             await _deletions.RestAfterAsync(freed, freeBytes);
 
         void Delete()
@@ -186,7 +193,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
 
     /// <summary>Creates an empty file that is deleted when it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
-        PathOf($"values-{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing, _volume);
+        PathOf($"{ScratchPrefix}{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing, _volume);
 
     /// <summary>Outdates all copies of a separate log and its data directory, because the node has started.</summary>
     public ValueTask BeginStageAsync() => _thread.RunAsync(BeginStage);

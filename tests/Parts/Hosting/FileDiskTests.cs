@@ -126,6 +126,24 @@ public sealed partial class FileDiskTests : IDisposable
     });
 
     [LinuxFact]
+    public Task A_start_does_not_wait_until_the_last_scratch_file_is_freed() => OnLoop(async () =>
+    {
+        var freeing = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
+        using var mayFree = new ManualResetEventSlim();
+        _ = freeing.StartNew(() => mayFree.Wait(TimeSpan.FromSeconds(20)));
+        using var disk = new FileDisk(_directory, _loop) { Freeing = freeing.Scheduler! };
+        using (var leftover = File.Create(Path.Combine(_directory, "values-1.tmp")))
+            leftover.SetLength(100 << 20);
+
+        var recovered = await Persister.OpenAsync(disk, _options, StorageBench.Identity, FirstStart.Joins);
+        recovered.Persister.Dispose();
+
+        Assert.Equal(1, CountUnfreedFiles());
+        mayFree.Set();
+        await freeing.StartNew(() => Assert.Equal(0, CountUnfreedFiles()));
+    });
+
+    [LinuxFact]
     public Task Neither_the_loop_nor_the_log_waits_until_a_large_file_is_freed() => OnLoop(async () =>
     {
         var freeing = new TaskFactory(new ConcurrentExclusiveSchedulerPair().ExclusiveScheduler);
