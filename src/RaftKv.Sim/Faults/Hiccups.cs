@@ -50,12 +50,16 @@ internal sealed class Hiccups(SimWorld world, PlainCluster cluster)
         void Hold(StoreNode node, NodePlatform platform) => HoldEntries(node.Server, catchUp);
     }
 
-    /// <summary>Lets all members apply nothing for some time.</summary>
+    /// <summary>
+    /// Lets all members stop at the same entry for some time. One that stopped earlier would withhold a change that
+    /// others have, and must send its clients there.
+    /// </summary>
     public void HoldAll(TimeSpan length)
     {
         Tell("all members apply nothing", length);
+        var last = cluster.Machines.Max(member => member.Server!.Replica.Applied);
         foreach (var member in cluster.Machines)
-            HoldEntries(member.Server!, length);
+            HoldEntries(member.Server!, length, after: last);
         world.Sleep(length);
     }
 
@@ -90,10 +94,10 @@ internal sealed class Hiccups(SimWorld world, PlainCluster cluster)
         }
     }
 
-    private void HoldEntries(KvServer server, TimeSpan length)
+    private void HoldEntries(KvServer server, TimeSpan length, LogIndex after = default)
     {
         var end = world.Now + length;
-        server.Replica.HoldEntries(() => world.Now >= end);
+        server.Replica.HoldEntries(() => world.Now >= end || server.Replica.Applied < after);
         world.After(length, ((IReplicaLoop)server.Replica).ScheduleTurn);
     }
 
