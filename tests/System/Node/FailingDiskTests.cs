@@ -36,9 +36,19 @@ public sealed class FailingDiskTests : IDisposable
         }
 
         await patience.CancelAsync();
-        await Assert.ThrowsAsync<ClerkOutcomeUnknownException>(() => put);
+        var failure = await Record.ExceptionAsync(() => put);
         _nodes.DiskFaults(1).Set();
         _nodes.Start(1);
-        Assert.Contains(await clerk.GetStringAsync("key"), (string[])["before", "after"]);
+        var value = await clerk.GetStringAsync("key");
+        // A write of their own can stop the nodes before the put reaches a leader. The Clerk then knows its outcome.
+        if (failure is OperationCanceledException)
+        {
+            Assert.Equal("before", value);
+        }
+        else
+        {
+            Assert.IsType<ClerkOutcomeUnknownException>(failure);
+            Assert.Contains(value, (string[])["before", "after"]);
+        }
     }
 }
