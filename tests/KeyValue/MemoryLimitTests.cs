@@ -41,6 +41,22 @@ public sealed class MemoryLimitTests
     }
 
     [Fact]
+    public void A_lease_keeps_no_copy_of_its_keys()
+    {
+        Assert.InRange(MemoryOfKeys(lease: 7) - MemoryOfKeys(lease: 0), 100 * 48, 100 * 72);
+
+        static long MemoryOfKeys(long lease)
+        {
+            var state = new KvState(new KvOptions());
+            state.BeginHistory();
+            state.Leases.Set(7, ttlMs: 1_000, dueMs: 1_000);
+            for (var number = 0; number < 100; number++)
+                state.Write($"{number}".PadRight(500), null, new byte[30], KvChange.Replace, lease);
+            return state.Memory.KeysBytes;
+        }
+    }
+
+    [Fact]
     public void A_restore_counts_both_states_and_then_only_the_new_one()
     {
         var account = new MemoryAccount(Limit);

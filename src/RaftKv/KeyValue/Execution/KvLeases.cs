@@ -18,7 +18,7 @@ internal sealed class KvLeases(WorkMeter work)
 
     private const long SlotBytes = 28;
     private const long LeaseObjectsBytes = 208;
-    private const long KeyObjectsBytes = 100;
+    private const long KeyNodeBytes = 48;
 
     /// <summary>The work of a change in a sorted set.</summary>
     private const int TreeWork = 4;
@@ -34,7 +34,6 @@ internal sealed class KvLeases(WorkMeter work)
     // In the order in which they end.
     private readonly SortedSet<(long DueMs, long Id)> _due = [];
     private long _keys;
-    private long _keyBytes;
     private long _changes;
 
     public int Count => _byId.Count;
@@ -42,8 +41,7 @@ internal sealed class KvLeases(WorkMeter work)
     public long MemoryBytes => ((long)OverheadBytes * Count) + (KeyBytes * _keys);
 
     /// <summary>The real memory. <see cref="MemoryBytes"/> is that of the quota, on which all releases agree.</summary>
-    public long ResidentBytes =>
-        (SlotBytes * _byId.Capacity) + (LeaseObjectsBytes * Count) + (KeyObjectsBytes * _keys) + _keyBytes;
+    public long ResidentBytes => (SlotBytes * _byId.Capacity) + (LeaseObjectsBytes * Count) + (KeyNodeBytes * _keys);
 
     /// <summary>The leases' part of the state hash. Each entry's hash covers the entry's lease.</summary>
     public ulong Digest { get; private set; }
@@ -115,7 +113,7 @@ internal sealed class KvLeases(WorkMeter work)
     }
 
     /// <summary>The first key of a lease; <see langword="null"/> if it has none.</summary>
-    public KvKey? FirstKeyOf(long id) => _byId.GetValueOrDefault(id)?.Keys.Min;
+    public KvKey? FirstKeyOf(long id) => _byId.GetValueOrDefault(id)?.Keys.Min?.Key;
 
     /// <summary>Whether a lease has a key in a range.</summary>
     public bool HasKeyIn(long id, KvScan range)
@@ -123,28 +121,25 @@ internal sealed class KvLeases(WorkMeter work)
         if (_byId.GetValueOrDefault(id)?.Keys is not { } keys)
             return false;
         work.Visit(TreeWork);
-        var found = keys.IndexOf(range.First);
+        var found = keys.IndexOf(new KvEntry(range.First));
         var first = found < 0 ? ~found : found;
-        return first < keys.Count && range.Reaches(keys[first].Span);
+        return first < keys.Count && range.Reaches(keys[first].KeyBytes);
     }
 
-    /// <summary>Moves a key from one lease to another; 0: none.</summary>
-    public void Move(KvKey key, long from, long to)
+    /// <summary>Moves an entry of the store from one lease to another; 0: none.</summary>
+    public void Move(KvEntry entry, long from, long to)
     {
         if (from == to)
             return;
-        if (from != 0 && _byId[from].Keys.Remove(key))
+        if (from != 0 && _byId[from].Keys.Remove(entry))
         {
             _keys--;
-            _keyBytes -= key.Length;
             CountChange(_byId[from].Keys);
         }
 
-        // With a copy, the memory does not depend on who else has the key's array.
-        if (to != 0 && _byId[to].Keys.Add(new KvKey(key.Span)))
+        if (to != 0 && _byId[to].Keys.Add(entry))
         {
             _keys++;
-            _keyBytes += key.Length;
             CountChange(_byId[to].Keys);
         }
     }
@@ -156,7 +151,7 @@ internal sealed class KvLeases(WorkMeter work)
         if (id == 0)
             return new LeaseList(All, nowMs);
         return _byId.TryGetValue(id, out var lease)
-            ? [Describe((id, lease.TtlMs, lease.DueMs), nowMs, lease.Keys.ToImmutable())]
+            ? [Describe((id, lease.TtlMs, lease.DueMs), nowMs, new KeyList(lease.Keys.ToImmutable()))]
             : [];
     }
 
@@ -190,12 +185,28 @@ internal sealed class KvLeases(WorkMeter work)
         IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
     }
 
+    /// <summary>The keys that a lease has had. An entry keeps its key when it is written or deleted.</summary>
+    private sealed class KeyList(IReadOnlyList<KvEntry> entries) : IReadOnlyList<KvKey>
+    {
+        public int Count => entries.Count;
+
+        public KvKey this[int index] => entries[index].Key;
+
+        public IEnumerator<KvKey> GetEnumerator() => entries.Select(entry => entry.Key).GetEnumerator();
+
+        IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+    }
+
     private sealed class Lease
     {
+        private static readonly Comparer<KvEntry> _byKey =
+            Comparer<KvEntry>.Create((first, second) => first.KeyBytes.SequenceCompareTo(second.KeyBytes));
+
         public long TtlMs { get; set; }
 
         public long DueMs { get; set; }
 
-        public ImmutableSortedSet<KvKey>.Builder Keys { get; } = ImmutableSortedSet.CreateBuilder<KvKey>();
+        /// <summary>The store's own entries, because a key of its own would be a second copy of the bytes.</summary>
+        public ImmutableSortedSet<KvEntry>.Builder Keys { get; } = ImmutableSortedSet.CreateBuilder(_byKey);
     }
 }

@@ -198,7 +198,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         if (HasHistory)
         {
             if (entry.Lease != lease)
-                Leases.Move(key, entry.Lease, lease);
+                Leases.Move(entry, entry.Lease, lease);
             (entry.CreateRevision, entry.ModRevision, entry.Version) = (created, Revision + 1, version);
             (entry.Lease, entry.LastRecord) = (lease, record);
         }
@@ -218,7 +218,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         Store.Remove(key);
         if (!HasHistory)
             return;
-        Leases.Move(key, entry.Lease, 0);
+        Leases.Move(entry, entry.Lease, 0);
         // With a new entry for each key, a large deletion would spend a third of its time on getting memory.
         entry.Clear(key);
         entry.LastRecord = record;
@@ -252,12 +252,13 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         var entry = Store.Find(key);
         Changes++;
         Work.Copy(value.Length);
-        Leases.Move(key, entry?.Lease ?? 0, item?.Lease ?? 0);
         if (entry is not null)
             Exclude(entry);
         Deleted.Remove(key);
         if (item is not { } state)
         {
+            if (entry is not null)
+                Leases.Move(entry, entry.Lease, 0);
             entry?.Drop();
             Store.Remove(key);
             if (lastRecord != 0)
@@ -268,6 +269,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         if (entry is null)
             Store.Add(entry = new KvEntry(key));
         entry.Put(value);
+        Leases.Move(entry, entry.Lease, state.Lease);
         entry.SetMetadata(state);
         entry.LastRecord = lastRecord;
         Include(entry);

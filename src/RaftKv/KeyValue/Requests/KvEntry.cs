@@ -53,7 +53,8 @@ internal sealed class KvEntry
     public KvEntry(KvKey key) => (_bytes, _keyLength) = (key.SharedBytes, key.Length);
 
     /// <summary>The key, as a new object. A search uses <see cref="CompareKeyTo"/>, which allocates nothing.</summary>
-    public KvKey Key => _bytes.Length == _keyLength ? KvKey.Sharing(_bytes) : new KvKey(KeyBytes);
+    /// <remarks>Any thread may read it, so it looks at the array only once.</remarks>
+    public KvKey Key => _bytes is var bytes && bytes.Length == _keyLength ? KvKey.Sharing(bytes) : new KvKey(KeyBytes);
 
     /// <summary>The bytes of the key.</summary>
     public ReadOnlySpan<byte> KeyBytes => _bytes.AsSpan(0, _keyLength);

@@ -242,7 +242,7 @@ internal static class KvSnapshot
         {
             var item = ReadMetadata(ref reader, state, default);
             entry.SetMetadata(item);
-            state.Leases.Move(key, 0, item.Lease);
+            state.Leases.Move(entry, 0, item.Lease);
         }
 
         state.Include(entry);
