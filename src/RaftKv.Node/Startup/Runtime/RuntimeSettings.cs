@@ -5,8 +5,8 @@ using RaftKv.Hosting.Nodes;
 namespace RaftKv.Node.Startup;
 
 /// <summary>
-/// Tells the operator which settings of the runtime are in force. The native program's runtime silently ignores a value
-/// with <c>0x</c>, and the prefix <c>COMPlus_</c>. We do not enforce such a limit: the store may have outgrown it.
+/// Tells the operator which settings of the runtime are in force. The native program's runtime silently ignores the
+/// prefix <c>COMPlus_</c>. We do not enforce such a limit: the store may have outgrown it.
 /// </summary>
 internal static class RuntimeSettings
 {
