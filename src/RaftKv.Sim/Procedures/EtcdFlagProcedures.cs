@@ -251,7 +251,7 @@ internal sealed class EtcdFlagProcedures(Site site, MemberProcedures members)
         site.World.Sleep(site.ElectionTimeout * 2);
         Promise.Placement.Require(
             _api.Find(machine)!.IsLearner == isLearner, $"{machine.Address} has another role than it was added with");
-        site.Promote(machine, () => site.Insist($"the vote of {machine.Address}", () =>
+        site.LetCatchUp(machine, () => site.Insist($"the vote of {machine.Address}", () =>
         {
             if (isLearner)
                 _api.Call(new MemberPromoteRequest { ID = id });

@@ -75,12 +75,13 @@ internal sealed class HealthWatch
             $"the check '{check}' of {machine.Address} passes although {although}: {report.ToJson().TrimEnd()}");
     }
 
-    public void AwaitReady(Machine machine) => _site.Insist($"the wait until {machine.Address} is ready", () =>
-    {
-        var report = Ready(machine).ForReadiness();
-        _site.LastProblem = report.ToJson().TrimEnd();
-        return report.HttpStatus == 200;
-    });
+    public void AwaitReady(Machine machine) =>
+        _site.LetCatchUp(machine, () => _site.Insist($"the wait until {machine.Address} is ready", () =>
+        {
+            var report = Ready(machine).ForReadiness();
+            _site.LastProblem = report.ToJson().TrimEnd();
+            return report.HttpStatus == 200;
+        }));
 
     /// <summary>Runs <c>client status</c>.</summary>
     /// <returns>Why the cluster does not work; null if it does.</returns>

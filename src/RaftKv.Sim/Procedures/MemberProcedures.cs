@@ -49,7 +49,7 @@ internal sealed class MemberProcedures(Site site)
     public void Add(Machine machine)
     {
         var attempts = 0;
-        site.Promote(machine, () => site.Insist("client member add", () => TryAdd(machine, promotions: ++attempts)));
+        site.LetCatchUp(machine, () => site.Insist("client member add", () => TryAdd(machine, promotions: ++attempts)));
     }
 
     /// <summary>Adds a new node, and does not wait until it has any entry.</summary>
@@ -69,7 +69,7 @@ internal sealed class MemberProcedures(Site site)
     {
         site.Say($"asks for the change {kind} {machine.Member.Id}");
         if (kind == MemberChangeKind.Promote)
-            site.Promote(machine, () => Insist(new(kind, machine.Member.Id), MemberRole.Voter));
+            site.LetCatchUp(machine, () => Insist(new(kind, machine.Member.Id), MemberRole.Voter));
         else
             Insist(new(kind, machine.Member.Id), MemberRole.Learner);
         NoteVote(machine, kind);

@@ -5,21 +5,22 @@ namespace RaftKv.Sim.Procedures;
 
 /// <summary>
 /// A leader sends one window of entries in each round trip. Over a long link, a small window may carry less than the
-/// clients write, and then a learner rightly gets no vote. The operator sees that it lags, and pauses the clients.
+/// clients write. Then a learner rightly gets no vote, and a voter is rightly not ready. The operator sees that it
+/// lags, and pauses the clients.
 /// </summary>
-internal static class FarLearners
+internal static class FarMembers
 {
-    /// <summary>The election timeouts for which the learner must try to catch up under load.</summary>
+    /// <summary>The election timeouts for which the member must try to catch up under load.</summary>
     private const int TimeoutsUnderLoad = 10;
 
-    /// <summary>Runs a promotion. The clients pause for the rest of it if the learner lacks old entries.</summary>
-    public static void Promote(this Site site, Machine learner, Action promotion)
+    /// <summary>Runs a step that waits for a member. The clients pause for its rest if that one lags.</summary>
+    public static void LetCatchUp(this Site site, Machine member, Action step)
     {
         var isOver = false;
         Action? resumeClients = null;
         if (site.Configuration.ClusterFaults.FarLatency > TimeSpan.Zero)
             site.World.After(site.ElectionTimeout * TimeoutsUnderLoad, () => Look(LogIndex.Zero));
-        promotion();
+        step();
         isOver = true;
         resumeClients?.Invoke();
 
@@ -27,9 +28,9 @@ internal static class FarLearners
         {
             if (isOver)
                 return;
-            if (learner.Server?.Replica.Raft.LastIndex < committedBefore)
+            if (member.Server?.Replica.Raft.LastIndex < committedBefore)
             {
-                site.Say($"pauses the clients, because {learner.Address} lags");
+                site.Say($"pauses the clients, because {member.Address} lags");
                 resumeClients = site.PauseClients();
                 return;
             }
