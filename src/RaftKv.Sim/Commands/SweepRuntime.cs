@@ -12,6 +12,7 @@ internal static class SweepRuntime
 {
     private const string ProfilesOnlyHotCode = "DOTNET_TieredPGO_InstrumentOnlyHotCode";
     private const string OptimizationDelay = "DOTNET_TC_CallCountingDelayMs";
+    private const string Profiles = "DOTNET_TieredPGO";
     private const string CommandLineFile = "/proc/self/cmdline";
     private const long YoungestBytes = 128L << 20;
 
@@ -21,23 +22,31 @@ internal static class SweepRuntime
     /// <summary>On Linux, starts a command again with its settings. Returns if it has them, or needs none.</summary>
     public static void Apply(string[] arguments)
     {
-        var isSweep = arguments is [] or ["sweep" or "coverage" or "bench", ..];
-        var isOneRun = arguments is ["replay" or "timeline", ..];
-        var lacksSettings = isSweep ? !IsSet(ProfilesOnlyHotCode) : isOneRun && !IsSet(OptimizationDelay);
-        if (!lacksSettings || arguments.Contains("--program") || IsObserved)
+        if (SettingsFor(arguments) is not var (mark, settings) || IsSet(mark) || IsObserved)
             return;
         if (!OperatingSystem.IsLinux() || !File.Exists(CommandLineFile))
             return;
         // It also has the options of "dotnet" itself, and a zero after each word.
         var commandLine = File.ReadAllText(CommandLineFile).Split('\0').SkipLast(1);
-        // One run ends before optimized code pays off. So it gets the runtime's own delay, and not the project's.
-        ProcessRestart.Try(commandLine, isSweep
-            ? SettingsFor(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)
-            : new() { [OptimizationDelay] = $"{100:x}" });
+        ProcessRestart.Try(commandLine, settings);
     }
 
+    /// <returns>The settings, and the one whose presence shows that the command has them.</returns>
+    private static (string Mark, Dictionary<string, string> Settings)? SettingsFor(string[] arguments) =>
+        arguments switch
+        {
+            _ when arguments.Contains("--program") => null,
+            [] or ["sweep" or "coverage" or "bench", ..] =>
+                (ProfilesOnlyHotCode, SettingsOfSweep(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes)),
+            // One run ends before optimized code pays off. So it gets the runtime's own delay, and not the project's.
+            ["replay" or "timeline", ..] => (OptimizationDelay, new() { [OptimizationDelay] = $"{100:x}" }),
+            // Some hundred short runs gain from optimized code, but end before a profile pays off.
+            ["minimize" or "cause" or "report" or "diverge" or "lessons", ..] => (Profiles, new() { [Profiles] = "0" }),
+            _ => null,
+        };
+
     /// <summary>The runtime reads all these numbers as hexadecimal.</summary>
-    private static Dictionary<string, string> SettingsFor(long memoryBytes)
+    private static Dictionary<string, string> SettingsOfSweep(long memoryBytes)
     {
         var settings = new Dictionary<string, string>
         {

@@ -30,6 +30,19 @@ public sealed class SweepRuntimeTests
         Assert.Equal(0, replay.ExitCode);
     }
 
+    [LinuxFact]
+    public async Task A_few_runs_gather_no_profile()
+    {
+        using var runs = new ChildProcess(
+            ["env", "-u", "DOTNET_TieredPGO", "dotnet", Repository.ProgramOf("RaftKv.Sim"), "diverge", "2"]);
+        await Eventually.HoldsAsync("the command has started again", () =>
+            File.ReadAllText($"/proc/{runs.Id}/cmdline").Split('\0')[0].EndsWith("dotnet", StringComparison.Ordinal)
+            && File.ReadAllText($"/proc/{runs.Id}/environ").Split('\0').Contains("DOTNET_TieredPGO=0"));
+        await Eventually.HoldsAsync("the command ends", () => runs.HasExited);
+
+        Assert.Equal(0, runs.ExitCode);
+    }
+
     /// <summary>Also checks that the sweep passes, and leaves no socket of its first runtime behind.</summary>
     private static async Task<string[]> YoungestSizeWithAsync(string variable, string value)
     {
