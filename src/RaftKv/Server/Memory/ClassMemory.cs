@@ -57,8 +57,9 @@ internal sealed partial class ClassMemory(
             var whose = inProcess < share
                 ? $"the other objects in the heap of {Raft.Id.Name} leave to it"
                 : "the smallest member has for it";
-            return $"{State.Name} takes {State.MemoryBytes >> 20} MiB of the {(long)limit >> 20} MiB that {whose}. "
-                + "When they are full, only commands with [FreesMemory] are accepted"
+            var relation = State.MemoryBytes > limit ? ", more than" : " of";
+            return $"{State.Name} takes {State.MemoryBytes >> 20} MiB{relation} the {(long)limit >> 20} MiB that "
+                + $"{whose}. When they are full, only commands with [FreesMemory] are accepted"
                 + (State.Object.Size.LargestField is { } name ? $". Its largest part is the field {name}" : "");
         }
     }

@@ -76,7 +76,7 @@ internal sealed class VoterHeaps(
     public bool TryOutgrow()
     {
         if (Raft.Role != Role.Leader || OutgrownVoter is not { } voter
-            || !VoterDisks.IsMajority(Raft, HasSpareMemory))
+            || !VoterPresence.IsMajority(Raft, HasSpareMemory))
             return false;
         if (IsOutgrown(Raft.Id))
         {
@@ -177,6 +177,6 @@ internal sealed class VoterHeaps(
     private bool IsOutgrown(NodeId voter) => StateBytes >= CeilingOf(voter) && !IsLeftBehind(voter);
 
     /// <summary>A member of the last release reports no ceiling, so its silence says nothing.</summary>
-    private bool HasSpareMemory(NodeId voter) => !IsShort(voter) && VoterDisks.IsPresent(Raft, voter)
+    private bool HasSpareMemory(NodeId voter) => !IsShort(voter) && VoterPresence.IsPresent(Raft, voter)
         && (voter == Raft.Id || links.VersionOf(voter) >= ProtocolVersions.WithHeapReports);
 }

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Storage;
 using RaftKv.Wire;
+using static RaftKv.Server.VoterPresence;
 
 namespace RaftKv.Server;
 
@@ -146,23 +147,6 @@ internal sealed class VoterDisks(
                 && (SurplusOf(replica.Raft, voter) > account.Balance.UnitBytes
                     || (own.IsLogFull && ReportOf(voter)?.Log < LogShortage.Full));
         }
-    }
-
-    public static bool IsMajority(Raft raft, Func<NodeId, bool> counts) =>
-        raft.Configuration.Reached(voter => counts(voter) ? 1 : 0) > 0;
-
-    /// <summary>Whether a voter helps to commit. The condition does not cover one that is silent.</summary>
-    public static bool IsPresent(Raft leader, NodeId voter) =>
-        WasHeard(leader, voter, timeouts: 1) && !IsStuck(leader, voter);
-
-    private static bool IsStuck(Raft leader, NodeId voter) =>
-        leader.Followers.Any(each => each.Id == voter && leader.ConditionOf(each) == MemberCondition.Stuck);
-
-    /// <summary>Whether a voter has answered within so many election timeouts.</summary>
-    private static bool WasHeard(Raft leader, NodeId voter, int timeouts)
-    {
-        var since = leader.Now - (timeouts * leader.Options.ElectionTimeout.Ticks);
-        return voter == leader.Id || leader.Followers.Any(each => each.Id == voter && each.AnsweredAt > since);
     }
 
     /// <summary>Whether a voter is known to run. A new leader takes each one for present at first.</summary>
