@@ -152,12 +152,14 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     /// <summary>
     /// Stores a received piece of a snapshot. Pieces must arrive in order and belong to one snapshot. A piece at offset
     /// 0 of another snapshot starts over. Any other piece is not stored, and the result contains the expected offset.
-    /// Only one call may run at a time. The rest of the snapshot must fit beside <c>keptBytes</c>.
+    /// Only one call may run at a time. The rest of the snapshot must fit beside <c>keptBytes</c>. If this server
+    /// <c>canFold</c> its chain, changes that extend it must also leave room for the next full snapshots.
     /// </summary>
     /// <exception cref="DiskFullException">The node's disk has no room for it.</exception>
     public ValueTask<SnapshotReceipt> StoreChunkAsync(
-        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, long keptBytes = 0) =>
-        node.Watch(() => snapshots.StoreChunkAsync(id, offset, totalBytes, data, keptBytes));
+        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, long keptBytes = 0,
+        bool canFold = false) =>
+        node.Watch(() => snapshots.StoreChunkAsync(id, offset, totalBytes, data, keptBytes, canFold));
 
     /// <summary>
     /// Reads a piece of a snapshot to send. If snapshot <paramref name="id"/> is gone, it reads the newest one from

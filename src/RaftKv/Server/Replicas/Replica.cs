@@ -82,7 +82,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Pacing = new(this, _raft, options, space, () => Snapshots!.IsSaving);
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, Pacing, recovered.Snapshot);
         Backups = new(this, _raft, machine, persister, Snapshots, Notices, Now);
-        SnapshotTransfers = new(this, _raft, persister, options, space, UserCommands?.Dropped);
+        SnapshotTransfers = new(this, _raft, persister, options, space, UserCommands?.Dropped, () => Disk!.CanFold);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill, Storage);

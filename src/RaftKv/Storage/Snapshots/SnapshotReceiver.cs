@@ -45,6 +45,18 @@ internal sealed class SnapshotReceiver(SnapshotId id, long totalBytes, IReadOnly
         }
     }
 
+    /// <summary>Whether the files build on a snapshot of this server, and so do not replace it.</summary>
+    public bool ExtendsOwn
+    {
+        get
+        {
+            var file = Last;
+            while (file is { IsProvisional: true })
+                file = file.Base;
+            return file is not null;
+        }
+    }
+
     /// <summary>Whether a piece is being stored.</summary>
     public bool IsStoring { get; set; }
 

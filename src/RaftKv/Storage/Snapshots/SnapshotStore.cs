@@ -145,7 +145,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     /// <summary>Stores a received piece. Only one call may run at a time.</summary>
     /// <exception cref="DiskFullException">The rest has no room on the node's disk, so it is given up.</exception>
     public async ValueTask<SnapshotReceipt> StoreChunkAsync(
-        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, long keptBytes)
+        SnapshotId id, long offset, long totalBytes, ReadOnlyMemory<byte> data, long keptBytes, bool canFold)
     {
         if (Find(id) is { IsProvisional: true } received)
             _files.Adopt(received);
@@ -170,7 +170,11 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
                 await abandoned.DiscardAsync();
             // The header has taken its room with the first piece.
             var headerBytes = reception.Writer is null ? 0 : SnapshotHeader.Bytes;
-            await RequireRoomAsync(totalBytes - reception.NextOffset, keptBytes - headerBytes);
+            var restBytes = totalBytes - reception.NextOffset;
+            // Changes replace no file here, and the state may grow by their length.
+            if (canFold && reception.ExtendsOwn)
+                keptBytes = _account.Balance.Files.NextBytes + restBytes;
+            await RequireRoomAsync(restBytes, keptBytes - headerBytes);
             if (!reception.Expects(offset, data.Length))
                 return new SnapshotReceipt(reception.NextOffset, false);
             isStored = await StoreAsync(reception, data);

@@ -51,6 +51,11 @@ internal sealed class ReplicaDisk<TResult>(
 
     public bool CannotReceive => transfers.UnreceivedBytes is not null;
 
+    /// <summary>Whether the replica is freeing space by a snapshot, or would do so if it could not receive.</summary>
+    /// <remarks>It ends with the attempt, so a reception that waits for it always goes on.</remarks>
+    public bool CanFold => snapshots.IsSaving || raft.Snapshot != snapshots.InForce
+        || (MayCut && MayCutEarly && space.Fits && Account.Balance.CallsForSnapshot(Share, isUrgent: true));
+
     /// <remarks>Half of the snapshot's room stays, so that it can still follow after the store has shrunk.</remarks>
     public bool IsPaused => space.IsWaiting && IsDispensable && Account.Balance.AvailableBytes < space.NextBytes / 2;
 
@@ -77,8 +82,10 @@ internal sealed class ReplicaDisk<TResult>(
     private bool WantsSnapshot => MayCut && (space.IsOverdue || IsSnapshotWorthwhile) && !space.MustLetOthersEnd;
 
     /// <remarks>A snapshot in the middle of a long log would take space, and free little.</remarks>
-    private bool IsSnapshotWorthwhile => (!Account.IsAmple || CannotReceive)
-        && replica.Applied > _lastEarlyCut && replica.Applied >= raft.CommitIndex && !replica.Owner.KeepsLog
+    private bool MayCutEarly =>
+        replica.Applied > _lastEarlyCut && replica.Applied >= raft.CommitIndex && !replica.Owner.KeepsLog;
+
+    private bool IsSnapshotWorthwhile => (!Account.IsAmple || CannotReceive) && MayCutEarly
         && (Account.Balance.CallsForSnapshot(Share, isUrgent: CannotReceive)
             || (HoldsOldLog && replica.Applied > raft.Snapshot.Index && MovableEntries is null && space.Fits));
 
