@@ -232,7 +232,9 @@ public sealed partial class ScenarioRun
                 : SeedVerdict.Passed,
             Violation = failure is null ? Undecided : $"{failure}{_unseenDiskError}",
             Property = failure?.Property,
-            Exception = failure?.Cause is { } cause and not InvariantViolationException ? $"{cause}" : null,
+            Exception = failure?.Cause is { } cause and not InvariantViolationException
+                ? Programs.OneLine.WithoutControls($"{cause}")
+                : null,
             FailedAtTicks = failure?.AtTicks,
             Checks = string.Join("; ", _checks.Distinct()),
             TraceHash = World.Trace.Hash.Value,

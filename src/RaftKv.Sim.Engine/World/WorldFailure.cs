@@ -1,4 +1,5 @@
 using RaftKv.Diagnostics;
+using RaftKv.Sim.Programs;
 
 namespace RaftKv.Sim.World;
 
@@ -22,9 +23,8 @@ public sealed record WorldFailure(long AtTicks, string? Node, Exception Cause)
     {
         var when = $"at {Seconds.Moment(AtTicks)}{(Node is null ? "" : $" on {Node}")}";
         // The message of a violation begins with its property.
-        return Cause is InvariantViolationException
-            ? $"{Cause.Message} ({when})"
-            : $"{Property}: {Cause.Message} ({when})";
+        var text = Cause is InvariantViolationException ? Cause.Message : $"{Property}: {Cause.Message}";
+        return $"{OneLine.WithoutControls(text)} ({when})";
     }
 }
 

@@ -130,6 +130,17 @@ public sealed class ScenarioTests : IDisposable
         Assert.Contains(nameof(ScenarioTests), output, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void The_message_of_an_exception_cannot_control_the_terminal()
+    {
+        var toy = new Toy((_, _) => throw new FormatException("'\0\e[2J'"));
+
+        var output = Run(toy, ExitCode.Violation, "replay", "1");
+
+        Assert.Contains(@"no unhandled exception: '\u0000\u001b[2J'", output, StringComparison.Ordinal);
+        Assert.DoesNotContain(output, letter => letter is '\0' or '\e');
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
