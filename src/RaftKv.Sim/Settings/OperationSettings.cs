@@ -146,6 +146,8 @@ internal sealed record OperationSettings
             Limits = Small(general.Limits) with { StoreBytes = QuotaOf(hasQuota, hasShards && hasLittleMemory) },
             Sizes = SmallSizes.DrawLimits(general.Sizes, choose),
         };
+        if (seed.Operations.HasTightServers)
+            seed = WithSessionsOfSlowLog(seed);
         if (isFaultFree || hasManyKeys)
             seed = WithoutBottlenecks(seed);
         if (hasManyKeys)
@@ -180,6 +182,18 @@ internal sealed record OperationSettings
         var bytes = old.Replica.Raft.Id.Value % 2 == 1 ? MemoryBytes : MemoryBytes / 2 * 3;
         return options with { KeyValue = options.KeyValue with { Memory = new MemoryAccount(bytes) } };
     }
+
+    /// <summary>
+    /// A full log drops entries, so each may take a heartbeat. The shortest sessions would end before their first
+    /// write, see <see cref="FaultChoices.LongestRoundTrip"/>.
+    /// </summary>
+    private static SeedChoices WithSessionsOfSlowLog(SeedChoices seed) => seed with
+    {
+        Limits = seed.Limits with
+        {
+            SessionSeconds = [.. seed.Limits.SessionSeconds.Select(seconds => Math.Max(seconds, 1))],
+        },
+    };
 
     private static KvServerOptions Tighten(KvServerOptions old, bool connectsSlowly) => old with
     {

@@ -39,8 +39,9 @@ internal sealed class WatchOperations(Deadlines deadlines)
         job.Connection.Calls.Last = null;
         var moved = stream.MoveNextAsync();
         var first = job.Connection.Calls.Last;
+        var duration = job.Draw.Time(1, 10);
         using var timer = job.Client.Platform.Time.CreateTimer(
-            _ => StopAt(oracle.Present.Revision), null, job.Draw.Time(1, 10), Timeout.InfiniteTimeSpan);
+            _ => StopAt(Math.Min(last, oracle.Present.Revision)), null, duration, period: duration);
         try
         {
             for (; await moved; moved = stream.MoveNextAsync())
@@ -86,7 +87,9 @@ internal sealed class WatchOperations(Deadlines deadlines)
         {
             last = revision;
             Collect();
-            if (last < long.MaxValue && !(due.TryPeek(out var change) && change.Event.Revision <= last))
+            // A recovery may have lost the changes that are due.
+            var isDue = !oracle.IsRetired && due.TryPeek(out var change) && change.Event.Revision <= last;
+            if (last < long.MaxValue && !isDue)
                 job.Cancellation.Cancel();
         }
     }
