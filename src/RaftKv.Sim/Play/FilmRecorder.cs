@@ -38,7 +38,7 @@ internal sealed class FilmRecorder
     public static Film Record(Schedule schedule)
     {
         if (schedule.Configuration.Embedded is not null)
-            throw new InvalidDataException("This run has a user's programs, which the page cannot show. Use replay.");
+            throw new InvalidDataException("Its nodes run inside other programs.");
         FilmRecorder? recorder = null;
         var watched = new ClusterScenario(
             watch: (world, cluster) => recorder = new FilmRecorder(world, cluster, schedule));

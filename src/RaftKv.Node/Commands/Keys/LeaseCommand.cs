@@ -74,7 +74,7 @@ internal static class LeaseCommand
 
     private static Command CreateForId(ClientOptions options, string name, string description, LeaseAction action)
     {
-        var id = new Argument<long>("ID") { Description = "The lease's id.", CustomParser = ParseId };
+        var id = new Argument<long>("ID") { Description = "The lease's id, in hexadecimal.", CustomParser = ParseId };
         var command = new Command(name, $"{description} Exit with 1 if it does not exist.") { id };
         command.SetAction(async (parsed, cancellationToken) =>
         {

@@ -12,7 +12,7 @@ internal static class DemoCommand
     public static Command Create(ClientOptions options)
     {
         var count = NumberOption.CreateOptional(
-            "--count", "How many numbers to put. Default: until Ctrl+C.", 1, int.MaxValue);
+            "--count", "How many numbers each client puts. Default: until Ctrl+C.", 1, int.MaxValue);
         var clients = NumberOption.Create("--clients", "Concurrent clients, all on one key.", 1, 1, 100);
         var history = new Option<string?>("--history")
         {
@@ -23,7 +23,7 @@ internal static class DemoCommand
         {
             Description = "Append the numbers. Then a history shows every lost write; a later put would hide it.",
         };
-        var command = new Command("demo", "Put and get numbers in a loop. Kill the leader while it runs.")
+        var command = new Command("demo", "Put and get five numbers a second. Kill the leader while it runs.")
         {
             count, clients, append, history, options.ShortAddressFile,
         };
