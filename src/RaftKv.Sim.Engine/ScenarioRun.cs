@@ -233,7 +233,7 @@ public sealed partial class ScenarioRun
             Violation = failure is null ? Undecided : $"{failure}{_unseenDiskError}",
             Property = failure?.Property,
             Exception = failure?.Cause is { } cause and not InvariantViolationException
-                ? Programs.OneLine.WithoutControls($"{cause}")
+                ? WorldFailure.WithoutControls($"{cause}")
                 : null,
             FailedAtTicks = failure?.AtTicks,
             Checks = string.Join("; ", _checks.Distinct()),

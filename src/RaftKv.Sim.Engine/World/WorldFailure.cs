@@ -1,5 +1,4 @@
 using RaftKv.Diagnostics;
-using RaftKv.Sim.Programs;
 
 namespace RaftKv.Sim.World;
 
@@ -24,8 +23,12 @@ public sealed record WorldFailure(long AtTicks, string? Node, Exception Cause)
         var when = $"at {Seconds.Moment(AtTicks)}{(Node is null ? "" : $" on {Node}")}";
         // The message of a violation begins with its property.
         var text = Cause is InvariantViolationException ? Cause.Message : $"{Property}: {Cause.Message}";
-        return $"{OneLine.WithoutControls(text)} ({when})";
+        return $"{WithoutControls(text)} ({when})";
     }
+
+    /// <summary>Escapes what could control a terminal. The text keeps its lines.</summary>
+    internal static string WithoutControls(string text) => string.Concat(text.Select(
+        letter => char.IsControl(letter) && !char.IsWhiteSpace(letter) ? $"\\u{(int)letter:x4}" : $"{letter}"));
 }
 
 /// <summary>Simulated code used a real thread or timer, so the seed no longer determines the run.</summary>

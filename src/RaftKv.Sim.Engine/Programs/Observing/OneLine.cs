@@ -30,10 +30,6 @@ internal static class OneLine
         return $"{line}";
     }
 
-    /// <summary>Escapes only what could control a terminal. The text keeps its lines and its length.</summary>
-    public static string WithoutControls(string text) => string.Concat(text.Select(
-        letter => char.IsControl(letter) && !char.IsWhiteSpace(letter) ? $"\\u{(int)letter:x4}" : $"{letter}"));
-
     /// <summary>Returns text as it is, and the size of anything else.</summary>
     public static string OfValue(ReadOnlySpan<byte> bytes) => IsText(bytes) ? Of(bytes) : $"({bytes.Length} bytes)";
 
