@@ -1,4 +1,5 @@
 using RaftKv.Hosting.Disk;
+using RaftKv.Rigs;
 using RaftKv.Storage;
 using Xunit;
 
@@ -7,7 +8,7 @@ namespace RaftKv.Parts.Hosting;
 // A job deletes *.log in a node's directory.
 public sealed partial class FileDiskTests
 {
-    [Fact]
+    [UnixFact]
     public Task A_running_disk_and_the_next_one_get_back_what_they_have_not_deleted() => OnLoop(async () =>
     {
         using (var disk = await WriteAsync(1, 2, 3))
@@ -26,7 +27,7 @@ public sealed partial class FileDiskTests
         Assert.Equal([3], await File.ReadAllBytesAsync(PathOfSegment(3)));
     });
 
-    [Fact]
+    [UnixFact]
     public Task Links_do_not_count_after_a_release_without_them_has_run() => OnLoop(async () =>
     {
         (await WriteAsync(1)).Dispose();
@@ -38,7 +39,7 @@ public sealed partial class FileDiskTests
         Assert.Empty(await ListAsync());
     });
 
-    [Fact]
+    [UnixFact]
     public Task A_start_replaces_links_that_are_copies_or_outdated() => OnLoop(async () =>
     {
         (await WriteAsync(1, 2)).Dispose();
