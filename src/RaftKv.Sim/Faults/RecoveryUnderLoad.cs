@@ -53,6 +53,27 @@ internal sealed class RecoveryUnderLoad(SimWorld world, SimCluster cluster, Seed
         // A shorter pause saves heartbeats, and no member lags any more.
         var pause = (configuration.ElectionTimeout / 32) + (timeOfEntry * Headroom);
         RequireDuties(duties, pause, limit + (pause * RoutineDuties.MostEntries));
+        AbandonBackup(pause);
+    }
+
+    /// <summary>
+    /// A client reads the first piece of a snapshot, and leaves. The log grows until the leader must have deleted that
+    /// file, which <see cref="KeptSnapshots"/> checks.
+    /// </summary>
+    private void AbandonBackup(TimeSpan pause)
+    {
+        var snapshots = configuration.Sizes.FilesBehindReader + (2 * KeptSnapshots.SnapshotsUnderWay);
+        var entries = (long)snapshots * configuration.Storage.SnapshotEveryEntries;
+        if (entries > RoutineDuties.MostEntries
+            || cluster.Leaders.FirstOrDefault() is not { Server: { } leader } machine
+            || leader.Replica.Raft.Snapshot == SnapshotId.None)
+            return;
+        machine.Host.Post(() => leader.Replica.Background.Run(_ => leader.Replica.Backups.ReadAsync(new(default, 0))));
+        for (; entries > 0 && world.Failure is null && machine.Server == leader; entries--)
+        {
+            Read(leader, ReadConsistency.Log);
+            world.RunFor(pause);
+        }
     }
 
     private void RequireDuties(List<RoutineDuties> open, TimeSpan pause, TimeSpan limit)

@@ -12,7 +12,7 @@ namespace RaftKv.Sim.Cluster;
 internal sealed class KeptSnapshots
 {
     /// <summary>Snapshots that were written before the last read, and come into force only after it.</summary>
-    private const int SnapshotsUnderWay = 2;
+    public const int SnapshotsUnderWay = 2;
 
     private readonly Machine _machine;
     private readonly KvServer _server;
