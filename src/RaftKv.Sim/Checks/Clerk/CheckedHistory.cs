@@ -16,6 +16,9 @@ internal sealed class CheckedHistory(ScenarioRun run)
     /// <summary>The numbers that the Clerks have given their operations. The trace names them so.</summary>
     private readonly Dictionary<(int Client, long Call, KvInput Input), long> _numbers = [];
 
+    /// <inheritdoc cref="RevisionOrder.MayRepeat"/>
+    public void LetRevisionsRepeat() => _revisions.MayRepeat = true;
+
     /// <summary>Returns an observer that records the operations of a client, and passes them to the model.</summary>
     public HistoryObserver ObserverOf(int client, CheckedCalls model) =>
         new(_history, _clock, _revisions, run.World.Scheduler, client)

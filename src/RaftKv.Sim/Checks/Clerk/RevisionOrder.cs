@@ -13,6 +13,9 @@ internal sealed class RevisionOrder
     private readonly Dictionary<long, Change> _changes = [];
     private long _latest;
 
+    /// <summary>Whether a recovery has lost a raise that no clock can replace. That ends the check.</summary>
+    public bool MayRepeat { get; set; }
+
     /// <summary>Call this when an operation begins.</summary>
     /// <returns>The highest revision that any client has seen.</returns>
     public long Begin() => _latest;
@@ -23,6 +26,8 @@ internal sealed class RevisionOrder
     /// <param name="operation">The operation.</param>
     public void End(long began, in KvResult result, Change operation)
     {
+        if (MayRepeat)
+            return;
         var changes = operation.Kind is KvOperation.Put or KvOperation.Append
             || (operation.Kind is KvOperation.CompareAndSwap or KvOperation.Delete && result.Succeeded);
         if (result.Revision < began + (changes ? 1 : 0))

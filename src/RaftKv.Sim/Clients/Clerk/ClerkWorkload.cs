@@ -155,8 +155,11 @@ internal sealed class ClerkWorkload : IWorkload
             {
                 oracle.Inherit(origin);
                 // Without the date, a store that has lost its last raise takes the same step again.
-                var hasLostRaise = reached - oracle.Present.Revision >= ClockRevision.Step;
-                oracle.ReachedBefore = hasLostRaise && !_configuration.HasRightDate() ? 0 : reached;
+                var mayRepeat = reached - oracle.Present.Revision >= ClockRevision.Step
+                    && !_configuration.HasRightDate();
+                oracle.ReachedBefore = mayRepeat ? 0 : reached;
+                if (mayRepeat)
+                    _histories.ForEach(history => history.LetRevisionsRepeat());
                 Promise.Revisions.Require(
                     oracle.Present.AwaitsClock || oracle.Present.Revision >= reached,
                     $"group {number} begins at revision {oracle.Present.Revision}, after {reached}");
