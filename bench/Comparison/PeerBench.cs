@@ -28,8 +28,8 @@ internal static class PeerBench
     {
         string[] others = [.. choices.Where(IsProgram)];
         Peer[] peers = [.. Chosen(_systems).SelectMany(system => PeersOf(system, program, others))];
-        using (var etcd = Process.Start(new ProcessStartInfo("etcd", "--version") { RedirectStandardOutput = true })!)
-            Console.WriteLine(await etcd.StandardOutput.ReadLineAsync());
+        var etcd = await Process.RunAndCaptureTextAsync("etcd", ["--version"]);
+        Console.WriteLine(etcd.StandardOutput.Split('\n')[0]);
         var results = new List<(string Peer, Row Row)>();
         for (var round = 0; round < rounds; round++)
         {

@@ -47,9 +47,9 @@ internal sealed class PeerRun(Peer peer) : IAsyncDisposable
         if (parts.Contains("failover") && peer.Replicates)
         {
             leader = await PrepareFailoverAsync();
-            _servers.Members[leader].Process.Signal("STOP");
+            _servers.Members[leader].Process.Pause();
             yield return new("ms from SIGSTOP to the next put", await NextPutAsync());
-            _servers.Members[leader].Process.Signal("CONT");
+            _servers.Members[leader].Process.Resume();
             leader = await PrepareFailoverAsync();
             var killed = Stopwatch.GetTimestamp();
             _servers.Members[leader].Process.Kill();

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Fixtures.Processes;
@@ -61,7 +62,7 @@ internal sealed class RollingRestartRun(string[] program) : IDisposable
     private async Task RestartAsync(LoopbackMember member)
     {
         _away = member;
-        member.Process.Signal("TERM");
+        member.Process.Signal(PosixSignal.SIGTERM);
         await member.Process.WaitForExitAsync();
         Start(member);
         await WaitUntilCurrentAsync(member);

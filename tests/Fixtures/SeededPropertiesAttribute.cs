@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using FsCheck.Xunit;
 using RaftKv.Fixtures;
@@ -11,6 +12,7 @@ namespace RaftKv.Fixtures;
 /// that a failed property prints.
 /// </summary>
 [AttributeUsage(AttributeTargets.Assembly)]
+[SuppressMessage("Usage", "xUnit3003", Justification = "It marks an assembly, and no test.")]
 internal sealed class SeededPropertiesAttribute : PropertiesAttribute
 {
     public SeededPropertiesAttribute()

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Reflection;
-using Xunit.Sdk;
+using Xunit.v3;
 
 [assembly: RaftKv.Fixtures.StuckTests]
 
@@ -28,14 +28,21 @@ internal sealed class StuckTestsAttribute : BeforeAfterTestAttribute
     /// <summary>A long test calls this while it advances.</summary>
     public static void NoteProgress() => _hasAdvanced = true;
 
+    /// <summary>Prints a line at once. The runner holds back what a test writes to the console.</summary>
+    public static void Tell(string line)
+    {
+        using var output = new StreamWriter(Console.OpenStandardOutput());
+        output.WriteLine(line);
+    }
+
     /// <summary>Ends all tests of this assembly. <c>dotnet test</c> prints the reason, and fails.</summary>
     public static void EndRun(string reason)
     {
-        Console.Error.WriteLine(reason);
+        Tell(reason);
         Environment.Exit(1);
     }
 
-    public override void Before(MethodInfo methodUnderTest)
+    public override void Before(MethodInfo methodUnderTest, IXunitTest test)
     {
         _running[methodUnderTest] = $"{methodUnderTest.ReflectedType}.{methodUnderTest.Name}";
         NoteProgress();
@@ -43,7 +50,7 @@ internal sealed class StuckTestsAttribute : BeforeAfterTestAttribute
             new Thread(Watch) { IsBackground = true }.Start();
     }
 
-    public override void After(MethodInfo methodUnderTest)
+    public override void After(MethodInfo methodUnderTest, IXunitTest test)
     {
         _running.TryRemove(methodUnderTest, out _);
         NoteProgress();

@@ -9,7 +9,7 @@ public sealed class EtcdNode : LocalNode
 {
     internal GrpcClient Client { get; private set; } = null!;
 
-    public override async Task InitializeAsync()
+    public override async ValueTask InitializeAsync()
     {
         await base.InitializeAsync();
         Client = new GrpcClient(Endpoint);
@@ -27,7 +27,7 @@ public sealed class EtcdNode : LocalNode
         });
     }
 
-    public override async Task DisposeAsync()
+    public override async ValueTask DisposeAsync()
     {
         await base.DisposeAsync();
         Client.Dispose();

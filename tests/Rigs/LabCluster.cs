@@ -42,6 +42,9 @@ internal sealed class LabCluster(Rig rig, int count)
     /// <summary>Whether the test makes a replica fail.</summary>
     public bool ExpectsFault { get; set; }
 
+    /// <summary>The .NET of the nodes that start from now on, if they host a class.</summary>
+    public RuntimeOptions? Runtime { get; set; }
+
     /// <summary>The running servers, in the order of their ids.</summary>
     public List<KvServer> Servers => [.. _nodes.Values.Select(node => node.Server)];
 
@@ -186,6 +189,7 @@ internal sealed class LabCluster(Rig rig, int count)
         var options = new StoreNodeOptions(OptionsOf(id), $"n{id}", fault => Assert.True(ExpectsFault, $"{fault}"))
         {
             Members = Founders.Members,
+            Runtime = Runtime,
         };
         var node = await StoreNode.StartAsync(options, platform);
         if (Etcd is null)

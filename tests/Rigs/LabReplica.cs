@@ -47,14 +47,15 @@ internal sealed class LabReplica(Rig rig) : IStateMachine<int>
         var stored = await Persister.OpenAsync(wrap?.Invoke(disk) ?? disk, storage, new("c", Self), options.FirstStart);
         Replica = await ReplicaStart.RunAsync(
             $"{Self}", configure?.Invoke(options) ?? options, stored, rig.Platform, LoopMachineOf(this),
-            new TurnMemory(), new ReplicaPeers((in Message message) => Sent.Add(message)));
+            new TurnMemory(), new ReplicaPeers((in Message message) => Sent.Add(message), _ => true));
 
         static LoopMachine<T> LoopMachineOf<T>(IStateMachine<T> machine) => new(machine);
     }
 
     /// <summary>Makes a life for this replica. Only the test shows it messages and entries.</summary>
-    public ClusterIncarnation NewIncarnation(IDisk disk, IncarnationFile stored = default) =>
-        new(stored, new NodeIdentity([Replica]), Raft, Replica, rig.Platform with { Disk = disk }, hasShards: false);
+    public ClusterIncarnation NewIncarnation(IDisk disk, IncarnationFile stored = default) => new(
+        stored, new NodeIdentity([Replica], RaftNode.NamesNoCluster), Raft, Replica,
+        rig.Platform with { Disk = disk }, hasShards: false);
 
     /// <summary>Lets n2 grant all votes.</summary>
     public async Task LeadAsync()

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.Rigs;
@@ -6,7 +7,8 @@ namespace RaftKv.Rigs;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class LinuxFactAttribute : FactAttribute
 {
-    public LinuxFactAttribute() =>
+    public LinuxFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
         Skip = OperatingSystem.IsLinux() ? null : "This test needs the calls, files or tools of Linux.";
 }
 
@@ -14,7 +16,8 @@ internal sealed class LinuxFactAttribute : FactAttribute
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class UnixFactAttribute : FactAttribute
 {
-    public UnixFactAttribute() =>
+    public UnixFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
         Skip = OperatingSystem.IsWindows() ? "This test needs the signals, shell or file modes of Unix." : null;
 }
 
@@ -22,6 +25,7 @@ internal sealed class UnixFactAttribute : FactAttribute
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class WindowsFactAttribute : FactAttribute
 {
-    public WindowsFactAttribute() =>
+    public WindowsFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
         Skip = OperatingSystem.IsWindows() ? null : "This test needs Windows' rules for files.";
 }

@@ -47,7 +47,7 @@ public class LocalNode : IAsyncLifetime
         HttpPort = HttpPort,
     };
 
-    public virtual async Task InitializeAsync()
+    public virtual async ValueTask InitializeAsync()
     {
         await NodeHost.InitAsync(Options);
         Start();
@@ -55,11 +55,12 @@ public class LocalNode : IAsyncLifetime
         await Clerk.PutAsync("ready", "");
     }
 
-    public virtual async Task DisposeAsync()
+    public virtual async ValueTask DisposeAsync()
     {
         await Clerk.DisposeAsync();
         await StopAsync();
         _directory.Dispose();
+        GC.SuppressFinalize(this);
     }
 
     /// <summary>Replaces the store with an empty one at the same address.</summary>

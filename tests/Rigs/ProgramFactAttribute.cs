@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.Rigs;
@@ -6,7 +7,9 @@ namespace RaftKv.Rigs;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramFactAttribute : FactAttribute
 {
-    public ProgramFactAttribute() => Skip = Missing;
+    public ProgramFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = Missing;
 
     /// <summary>Why such a test is skipped; null on Linux.</summary>
     public static string? Missing =>
@@ -17,5 +20,7 @@ internal sealed class ProgramFactAttribute : FactAttribute
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProgramTheoryAttribute : TheoryAttribute
 {
-    public ProgramTheoryAttribute() => Skip = ProgramFactAttribute.Missing;
+    public ProgramTheoryAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = ProgramFactAttribute.Missing;
 }

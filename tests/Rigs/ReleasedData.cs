@@ -23,7 +23,9 @@ internal static class ReleasedData
         {
             using var bytes = new MemoryStream();
             entry.DataStream?.CopyTo(bytes);
-            if (entry.EntryType != TarEntryType.Directory)
+            if (entry.EntryType == TarEntryType.HardLink)
+                files.Add(entry.Name.TrimStart('.', '/'), files[entry.LinkName.TrimStart('.', '/')]);
+            else if (entry.EntryType != TarEntryType.Directory)
                 files.Add(entry.Name.TrimStart('.', '/'), bytes.ToArray());
         }
 

@@ -15,32 +15,25 @@ internal sealed partial class MutatedCopy(string directory)
     /// <summary>The mutants whose <see cref="Difference"/> compiles. A lambda cannot capture every variable.</summary>
     private readonly HashSet<int> _compared = [];
 
-    /// <summary>The project in whose folder this program runs, and the name of its assembly.</summary>
-    private (string Project, string Name) _host = ("tools/Mutation", "Mutation");
-
     /// <summary>How many mutants the code has.</summary>
     public int Population { get; private set; }
 
     /// <summary>The mutants that were drawn and compile, in the order of the draw.</summary>
     public IReadOnlyList<Mutant> Mutants { get; private set; } = [];
 
+    /// <summary>Describes a process that runs an assembly with mutants.</summary>
+    public static ProcessStartInfo StartInfoOf(string[] arguments) => new("dotnet", arguments)
+    {
+        RedirectStandardOutput = true,
+        RedirectStandardError = true,
+        // A mutant may allocate without end.
+        Environment = { ["DOTNET_GCHeapHardLimit"] = "0x80000000" },
+    };
+
     /// <summary>Starts this program, built together with the mutants.</summary>
     public Process Start(params string[] arguments)
     {
-        var folder = Path.Combine(directory, _host.Project, "bin/Release/net11.0");
-        // Both files must be the host's own: its dependencies leave out what its frameworks have.
-        var process = Process.Start(new ProcessStartInfo("dotnet",
-        [
-            "exec", "--depsfile", Path.Combine(folder, $"{_host.Name}.deps.json"),
-            "--runtimeconfig", Path.Combine(folder, $"{_host.Name}.runtimeconfig.json"),
-            Path.Combine(folder, "Mutation.dll"), .. arguments,
-        ])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-            // A mutant may allocate without end.
-            Environment = { ["DOTNET_GCHeapHardLimit"] = "0x80000000" },
-        })!;
+        var process = Process.Start(StartInfoOf([ProgramOf("tools/Mutation", "Mutation"), .. arguments]))!;
 
         // The runtime prints every frame of a stack that a mutant has overflowed.
         const int MostErrorLines = 20;
@@ -66,16 +59,16 @@ internal sealed partial class MutatedCopy(string directory)
         return copy;
     }
 
-    /// <summary>Builds the unit tests, too.</summary>
-    public void AddTests()
+    /// <summary>Builds a further project with the mutants, and returns its assembly.</summary>
+    public string AddProgram(string project, string name)
     {
-        // The references put this program beside all tests, where it loads them and the mutated store.
-        var tests = Path.Combine(directory, "tests/Scenarios");
-        foreach (var project in new[] { "tools/Mutation", "tests/Parts", "tests/Consensus", "tests/KeyValue" })
-            _ = Run("dotnet", ["add", tests, "reference", Path.Combine(directory, project)]);
-        LeaveOutErrors(Compile("tests/Scenarios"));
-        _host = ("tests/Scenarios", "RaftKv.Scenarios");
+        if (Compile(project) is var errors && CompilerError().IsMatch(errors))
+            throw new InvalidOperationException($"{project} does not compile with the mutants:\n{errors}");
+        return ProgramOf(project, name);
     }
+
+    private string ProgramOf(string project, string name) =>
+        Path.Combine(directory, project, "bin/Release/net11.0", $"{name}.dll");
 
     private string Compile(string project) => Run("dotnet",
     [
@@ -87,14 +80,15 @@ internal sealed partial class MutatedCopy(string directory)
     {
         // First, so that the switch itself has no mutants.
         var sources = new Sources(directory);
-        File.WriteAllText(Path.Combine(directory, "src/RaftKv/MutantSwitch.cs"), """
+        File.WriteAllText(Path.Combine(directory, "src/RaftKv/MutantSwitch.cs"), $$"""
             namespace RaftKv;
 
             public static class MutantSwitch
             {
                 public static readonly int[] Visits = new int[200_000];
                 public static readonly int[] Differences = new int[200_000];
-                public static int Active;
+                public static int Active = int.Parse(
+                    Environment.GetEnvironmentVariable("{{TestJudge.Variable}}") ?? "0");
                 public static bool Compares;
                 private static bool _isComparing;
 
@@ -213,11 +207,8 @@ internal sealed partial class MutatedCopy(string directory)
     private static int Number(Match match, int group) =>
         int.Parse(match.Groups[group].ValueSpan, CultureInfo.InvariantCulture);
 
-    private static string Run(string program, string[] arguments)
-    {
-        using var process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true })!;
-        return process.StandardOutput.ReadToEnd();
-    }
+    private static string Run(string program, string[] arguments) =>
+        Process.RunAndCaptureText(program, arguments).StandardOutput;
 
     [GeneratedRegex(@"^\s*(\S+\.cs)\((\d+),(\d+)\): error .*$", RegexOptions.Multiline)]
     private static partial Regex CompilerError();

@@ -35,15 +35,9 @@ internal static class MutationCommand
             parsed.GetRequiredValue(file), parsed.GetValue(runs), parsed.GetRequiredValue(ids)));
         var search = new Command("search", "Judge mutants of the core by the search.") { ids };
         search.SetAction(parsed => SearchJudge.Run(parsed.GetRequiredValue(ids)));
-        var reachTests = new Command("reach-tests", "Find out which mutants each unit test reaches.") { tests, file };
-        reachTests.SetAction(parsed => TestJudge.Reach(
-            parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(',')));
-        var judgeTests = new Command("judge-tests", "Judge mutants by unit tests.") { tests, file, ids };
-        judgeTests.SetAction(parsed => TestJudge.Run(
-            parsed.GetRequiredValue(file), parsed.GetRequiredValue(tests).Split(','), parsed.GetRequiredValue(ids)));
         var root = new RootCommand("Counts how many small mistakes in the libraries the sweep notices.")
         {
-            count, draw, runs, seeds, require, tests, output, reach, judge, search, reachTests, judgeTests,
+            count, draw, runs, seeds, require, tests, output, reach, judge, search,
         };
         root.SetAction(parsed => Score(
             parsed.GetValue(count), parsed.GetValue(draw), parsed.GetValue(runs), parsed.GetValue(seeds),
@@ -76,7 +70,7 @@ internal static class MutationCommand
             Console.WriteLine($"The sweep notices {judged.Length - survivors.Length}.");
             survivors = SurvivorsOfSearch(copy, survivors, table);
             if (tests.Length > 0)
-                survivors = SurvivorsOfTests(copy, survivors, table, tests, Path.Combine(directory, "tests.tsv"));
+                survivors = SurvivorsOfTests(copy, survivors, table, tests);
             foreach (var mutant in survivors)
                 Write(table, mutant, $"{mutant.Remark}");
             Console.WriteLine($"{survivors.Length} survive. See {output}.");
@@ -105,14 +99,20 @@ internal static class MutationCommand
         return [.. mutants.Except(ofCore), .. survivors];
     }
 
-    private static Mutant[] SurvivorsOfTests(
-        MutatedCopy copy, Mutant[] mutants, TextWriter table, string tests, string reachFile)
+    private static Mutant[] SurvivorsOfTests(MutatedCopy copy, Mutant[] mutants, TextWriter table, string tests)
     {
-        copy.AddTests();
-        RunToEnd(copy, "reach-tests", "--tests", tests, reachFile);
-        var survivors = Survivors(copy, mutants, table, "judge-tests", "--tests", tests, reachFile);
-        Console.WriteLine($"Unit tests notice {mutants.Length - survivors.Length} more.");
-        return survivors;
+        var judge = new TestJudge(copy, tests.Split(','));
+        List<Mutant> survivors = [];
+        foreach (var mutant in mutants)
+        {
+            if (judge.ProofAgainst(mutant) is { } proof)
+                Write(table, mutant, proof);
+            else
+                survivors.Add(mutant);
+        }
+
+        Console.WriteLine($"Unit tests notice {mutants.Length - survivors.Count} more.");
+        return [.. survivors];
     }
 
     private static void RunToEnd(MutatedCopy copy, params string[] command)

@@ -1,77 +1,78 @@
-using System.Globalization;
-using System.Reflection;
+using System.Diagnostics;
 
 namespace RaftKv.Mutation;
 
-/// <summary>Runs unit tests with one mutant after another. Each mutant gets only tests that reach its place.</summary>
-internal static class TestJudge
+/// <summary>Runs the unit tests of some folders with one mutant, in the programs of the test projects.</summary>
+internal sealed class TestJudge
 {
-    private static readonly string[] _assemblies =
-        ["RaftKv.Scenarios", "RaftKv.Parts", "RaftKv.Consensus.Tests", "RaftKv.KeyValue.Tests"];
+    /// <summary>The variable that names the active mutant of a process.</summary>
+    public const string Variable = "MUTANT_OF_RAFTKV";
 
-    /// <summary>How long the tests of one mutant take at most if it changes nothing.</summary>
-    private static readonly TimeSpan _testTimeMost = TimeSpan.FromSeconds(10);
+    private const int NoTestsRan = 8;
 
-    /// <summary>No test of these takes half of this CPU time.</summary>
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(20);
+    /// <summary>A run that takes this many times as long as without a mutant does not end.</summary>
+    private const int Slowdown = 5;
 
-    /// <summary>Writes a line for each test that passes: name, time in ms, and the mutants that it reaches.</summary>
-    public static int Reach(string file, string[] folders)
+    private static readonly (string Project, string Name)[] _projects =
+    [
+        ("tests/Consensus", "RaftKv.Consensus.Tests"), ("tests/KeyValue", "RaftKv.KeyValue.Tests"),
+        ("tests/Parts", "RaftKv.Parts"), ("tests/Scenarios", "RaftKv.Scenarios"),
+    ];
+
+    private readonly string _filter;
+    private readonly List<(string Program, TimeSpan Deadline)> _programs = [];
+
+    /// <summary>Builds the tests, and runs them without a mutant.</summary>
+    /// <exception cref="InvalidOperationException">They fail, or there are none.</exception>
+    public TestJudge(MutatedCopy copy, string[] folders)
     {
-        var tests = Load(folders);
-        Console.SetOut(TextWriter.Null);
-        using var writer = new StreamWriter(file);
-        foreach (var test in tests.Cases)
+        string[] namespaces = [.. folders.SelectMany(NamespacesOf)];
+        _filter = string.Join('|', namespaces);
+        foreach (var (project, name) in _projects.Where(each => Array.Exists(namespaces, one => Has(each.Name, one))))
         {
-            Array.Clear(Judge.Visits);
-            var (passed, time) = tests.Run(test);
-            if (passed)
-                writer.WriteLine(string.Create(
-                    CultureInfo.InvariantCulture,
-                    $"{test.DisplayName}\t{time.TotalMilliseconds:F1}\t{string.Join(' ', Judge.ReachedIds)}"));
+            var program = copy.AddProgram(project, name);
+            var began = Stopwatch.GetTimestamp();
+            var exitCode = Run(program, mutant: 0, deadline: null).ExitStatus.ExitCode;
+            if (exitCode == 0)
+                _programs.Add((program, Stopwatch.GetElapsedTime(began) * Slowdown));
+            else if (exitCode != NoTestsRan)
+                throw new InvalidOperationException($"{project} fails without any mutant, so there is no score.");
         }
 
-        return 0;
+        if (_programs.Count == 0)
+            throw new InvalidOperationException($"No tests are in the folders {string.Join(", ", folders)}.");
+
+        static bool Has(string assembly, string space) => space.StartsWith(assembly, StringComparison.Ordinal);
     }
 
-    /// <summary>Prints a line for each mutant: the test that failed, or that it survives.</summary>
-    public static int Run(string file, string[] folders, IEnumerable<int> mutants)
+    /// <summary>Names the test that notices a mutant; <see langword="null"/> if all pass.</summary>
+    public string? ProofAgainst(Mutant mutant)
     {
-        var tests = Load(folders);
-        var cases = tests.Cases.ToDictionary(test => test.DisplayName);
-        var reached = File.ReadLines(file).Select(line => line.Split('\t'))
-            .Select(parts => (Test: cases[parts[0]], Time: double.Parse(parts[1], CultureInfo.InvariantCulture),
-                Mutants: parts[2].Split(' ').ToHashSet()))
-            .OrderBy(test => test.Time).ToArray();
-        // Tests may print something, too.
-        var output = Console.Out;
-        Console.SetOut(TextWriter.Null);
-        foreach (var mutant in mutants)
+        foreach (var (program, deadline) in _programs)
         {
-            Judge.Active = mutant;
-            var id = mutant.ToString(CultureInfo.InvariantCulture);
-            var (left, failed) = (_testTimeMost.TotalMilliseconds, Judge.Survives);
-            foreach (var (test, time, _) in reached.Where(test => test.Mutants.Contains(id)))
+            var name = Path.GetFileNameWithoutExtension(program);
+            try
             {
-                if ((left -= time) < 0)
-                    break;
-                using var watch = new Judge.Watch(
-                    _patience, () => output.WriteLine($"{test.DisplayName}: does not end"));
-                if (tests.Run(test).Passed)
-                    continue;
-                failed = test.DisplayName;
-                break;
+                if (Run(program, mutant.Id, deadline) is { ExitStatus.ExitCode: not 0, StandardOutput: var output })
+                    return output.Split('\n', StringSplitOptions.TrimEntries).FirstOrDefault(
+                        line => line.StartsWith("failed ", StringComparison.Ordinal), $"{name}: crashes");
             }
-
-            output.WriteLine(failed);
+            catch (TimeoutException)
+            {
+                return $"{name}: does not end";
+            }
         }
 
-        return 0;
+        return null;
     }
-
-    private static UnitTests Load(string[] folders) => new(
-        [.. _assemblies.Select(Assembly.Load)], [.. folders.SelectMany(NamespacesOf)]);
 
     private static string[] NamespacesOf(string folder) =>
         [$"RaftKv.Scenarios.{folder}.", $"RaftKv.Parts.{folder}.", $"RaftKv.{folder}.Tests."];
+
+    private ProcessTextOutput Run(string program, int mutant, TimeSpan? deadline)
+    {
+        var start = MutatedCopy.StartInfoOf([program, "--filter", _filter, "--stop-on-fail", "on"]);
+        start.Environment[Variable] = $"{mutant}";
+        return Process.RunAndCaptureText(start, deadline);
+    }
 }

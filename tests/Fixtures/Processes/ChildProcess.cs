@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
 using System.Diagnostics;
+using System.Runtime.InteropServices;
 
 namespace RaftKv.Fixtures.Processes;
 
@@ -26,6 +27,8 @@ internal sealed class ChildProcess : IDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
+        if (OperatingSystem.IsLinux() || OperatingSystem.IsWindows())
+            _process.StartInfo.KillOnParentExit = true;
         foreach (var (name, value) in variables ?? [])
             _process.StartInfo.Environment[name] = value;
         _process.OutputDataReceived += OnLine;
@@ -70,19 +73,23 @@ internal sealed class ChildProcess : IDisposable
     /// <exception cref="IOException">It has failed.</exception>
     public static async Task RunAsync(params IReadOnlyList<string> command)
     {
-        using var child = new ChildProcess(command);
-        await child.WaitForExitAsync();
-        if (child.ExitCode == 0)
-            return;
-        var output = string.Join('\n', child.Lines);
-        throw new IOException($"{string.Join(' ', command)} has ended with code {child.ExitCode}:\n{output}");
+        var result = await Process.RunAndCaptureTextAsync(command[0], [.. command.Skip(1)]);
+        var output = result.StandardOutput + result.StandardError;
+        if (result.ExitStatus.ExitCode is not 0 and var code)
+            throw new IOException($"{string.Join(' ', command)} has ended with code {code}:\n{output}");
     }
 
-    /// <summary>Sends a signal, such as STOP. Needs Unix.</summary>
-    public void Signal(string signal)
+    /// <summary>Sends a signal, unless the process has ended. Needs Unix.</summary>
+    public void Signal(PosixSignal signal) => _process.Signal(signal);
+
+    /// <summary>Stops the process for now. <see cref="PosixSignal"/> has no name for SIGSTOP.</summary>
+    public void Pause() => Signal((PosixSignal)(OperatingSystem.IsLinux() ? 19 : 17));
+
+    /// <summary>Ends a <see cref="Pause"/>. Needs Unix.</summary>
+    public void Resume()
     {
-        using var kill = Process.Start("sh", ["-c", $"kill -s {signal} {Id}"]);
-        kill.WaitForExit();
+        if (!OperatingSystem.IsWindows())
+            Signal(PosixSignal.SIGCONT);
     }
 
     public void Kill() => _process.Kill();

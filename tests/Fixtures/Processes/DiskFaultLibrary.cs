@@ -58,15 +58,9 @@ internal sealed class DiskFaultLibrary : IDisposable
         using (var file = File.Create(source))
             resource.CopyTo(file);
         var library = Path.Combine(folder, "diskfaults.so");
-        var start = new ProcessStartInfo("cc", ["-shared", "-fPIC", "-O2", "-o", library, source])
-        {
-            RedirectStandardError = true,
-        };
-        using var compiler = Process.Start(start)!;
-        var errors = compiler.StandardError.ReadToEnd();
-        compiler.WaitForExit();
-        if (compiler.ExitCode != 0)
-            throw new InvalidOperationException($"cc cannot compile diskfaults.c:\n{errors}");
-        return library;
+        var compiler = Process.RunAndCaptureText("cc", ["-shared", "-fPIC", "-O2", "-o", library, source]);
+        return compiler.ExitStatus.ExitCode == 0
+            ? library
+            : throw new InvalidOperationException($"cc cannot compile diskfaults.c:\n{compiler.StandardError}");
     }
 }

@@ -27,6 +27,11 @@ internal sealed class LoopbackMember(string name, string directory) : IDisposabl
 
     public string ClientAddress => $"127.0.0.1:{ClientPort}";
 
+    /// <summary>With <c>https</c>, the caller adds the flags of the certificates.</summary>
+    public string ClientScheme { get; init; } = "http";
+
+    public string ClientUrl => $"{ClientScheme}://{ClientAddress}";
+
     public string PeerAddress => $"127.0.0.1:{ProxyPort ?? PeerPort}";
 
     public string PeerUrl => $"http://{PeerAddress}";
@@ -45,7 +50,7 @@ internal sealed class LoopbackMember(string name, string directory) : IDisposabl
     public string[] EtcdFlags(IEnumerable<LoopbackMember> members, bool joins = false) =>
     [
         "--name", name, "--data-dir", DataDirectory,
-        "--listen-client-urls", $"http://{ClientAddress}", "--advertise-client-urls", $"http://{ClientAddress}",
+        "--listen-client-urls", ClientUrl, "--advertise-client-urls", ClientUrl,
         "--listen-peer-urls", $"http://127.0.0.1:{PeerPort}", "--initial-advertise-peer-urls", PeerUrl,
         "--initial-cluster", string.Join(',', members.Select(member => $"{member.Name}={member.PeerUrl}")),
         "--initial-cluster-state", joins ? "existing" : "new",

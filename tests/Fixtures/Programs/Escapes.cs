@@ -60,7 +60,7 @@ internal static class Escapes
 
     public static int Use(string feature)
     {
-        var other = Path.Combine(AppContext.BaseDirectory, "xunit.assert.dll");
+        var other = Path.Combine(AppContext.BaseDirectory, "xunit.v3.assert.dll");
         Console.WriteLine(feature switch
         {
             "udp" => new UdpClient(),
@@ -72,7 +72,7 @@ internal static class Escapes
             "library" => Machine.Accelerate(),
             "file" => Assembly.LoadFrom(other),
             "bytes" => Assembly.Load(File.ReadAllBytes(other)),
-            _ => Assembly.Load("xunit.assert"),
+            _ => Assembly.Load("xunit.v3.assert"),
         });
         return 0;
     }

@@ -36,10 +36,17 @@ internal static class Hangs
         return true;
     }
 
+    public static async Task<bool> LostInLinqAsync()
+    {
+        _ = Task.Run(() => Array.Empty<int>().First());
+        await Task.Delay(100);
+        return true;
+    }
+
     public static async Task<bool> HarmlessExceptionsAsync()
     {
         _ = Task.Run(() => File.ReadAllText("missing"));
-        _ = Task.Run(() => new Uri("no address"));
+        _ = Task.Run(() => new HttpResponseMessage(HttpStatusCode.BadGateway).EnsureSuccessStatusCode());
         var late = Task.Run(() => bool.Parse("perhaps"));
         await Task.Delay(20_000);
         return late.Exception is not null;

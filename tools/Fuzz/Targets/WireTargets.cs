@@ -48,7 +48,7 @@ internal static class WireTargets
             new MembershipRequest([], true),
             new MembershipRequest(
                 [
-                    .. Enum.GetValues<MemberChangeKind>().Append(MemberChange.Annotate)
+                    .. Enum.GetValues<MemberChangeKind>()
                         .Select(kind => new MemberChange(kind, _two, "host:7002")),
                 ],
                 false),

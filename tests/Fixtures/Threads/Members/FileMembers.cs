@@ -36,6 +36,13 @@ internal static class FileMembers
         Show(() => Directory.GetDirectories(folder, "*", withDots).Length);
         Show(() => Directory.GetDirectories("/").Contains("/tmp"));
         Directory.Delete(folder, recursive: true);
+
+        using var nothing = File.OpenNullHandle();
+        Show(() => RandomAccess.Write(nothing, "lost\n"u8, 0));
+        Show(() => RandomAccess.Read(nothing, new byte[4], 0));
+        Show(() => File.WriteAllText("/dev/null", "lost\n"));
+        Show(() => File.ReadAllText("/dev/null").Length);
+        Show(() => System.Diagnostics.Process.TryGetProcessById(Environment.ProcessId, out _));
     }
 
     /// <summary>Only for the simulator, whose files are smaller.</summary>

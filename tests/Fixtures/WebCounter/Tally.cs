@@ -1,0 +1,11 @@
+using RaftKv.Classes;
+
+namespace RaftKv.WebTests;
+
+[ClassVersion(1)]
+internal sealed class Tally
+{
+    private int _count;
+
+    public int Add() => ++_count;
+}
