@@ -62,7 +62,7 @@ internal sealed class EtcdServices : IDisposable
         Methods =
         [
             .. new KeyService(_store, access, _memberRules).Methods,
-            .. new WatchService(_store, access, Watches, _member.Ended).Methods,
+            .. new WatchService(_store, access, Watches).Methods,
             .. leases.Methods,
             .. new LockService(_store, queue).Methods,
             .. new ElectionService(_store, queue, access).Methods,
@@ -153,13 +153,12 @@ internal sealed class EtcdServices : IDisposable
     /// <summary>Runs a call without a time limit. It ends with the member, its leader or the caller's token.</summary>
     private async Task<EtcdException?> RunWaitingAsync(Method method, Call call)
     {
-        // A stream of watches ends itself, after its last responses.
-        using var onEnd = method.SendsEvents ? default : call.FailSoonOn(EtcdException.Stopped, _member.Ended);
+        using var onEnd = call.SendAwayOn(EtcdException.Stopped, _member.Ended);
         using var onLoss = method.IsStream && call.RequiresLeader
-            ? call.FailSoonOn(EtcdException.NoLeader, _member.LeaderLost)
+            ? call.SendAwayOn(EtcdException.NoLeader, _member.LeaderLost)
             : default;
         using var onTokensEnded = !string.IsNullOrEmpty(call.Token)
-            ? call.FailSoonOn(Tokens.Invalid, _rules.TokensEnded)
+            ? call.SendAwayOn(Tokens.Invalid, _rules.TokensEnded)
             : default;
         return await RunMethodAsync(method, call);
     }
@@ -171,16 +170,19 @@ internal sealed class EtcdServices : IDisposable
         EtcdException? failure = null;
         try
         {
-            if (call.RequiresLeader)
+            if (call.RequiresLeader && method.Needs != MemberNeed.Renewals)
                 await _member.RequireLeaderAsync(call);
             if (!method.ServesOnLearner)
                 _memberRules.RequireVoter();
             await _member.Mover.RequireAsync(_memberRules.NeedOf(method), call);
+            using var onStall = method.Needs == MemberNeed.Progress
+                ? call.SendAwayOn(EtcdException.Elsewhere, _member.Mover.Stalled)
+                : default;
             // A call that waits may propose one write after another.
             call.MayMove = method is { Needs: MemberNeed.FirstRead } or { Needs: MemberNeed.Leader, Waits: false };
             _memberRules.RequireFiles(method);
             if (_rules.Current is null && (!method.ServesAlone || _memberRules.NeedsLogin))
-                await WaitForUsersAsync(method, call);
+                await WaitForUsersAsync(call);
             if (method is { ReservesFirst: true, Waits: false })
                 await call.ReserveAsync(AnswerSize.Unknown);
             await method.RunAsync(call);
@@ -207,12 +209,9 @@ internal sealed class EtcdServices : IDisposable
         return failure;
     }
 
-    private async Task WaitForUsersAsync(Method method, Call call)
+    private async Task WaitForUsersAsync(Call call)
     {
-        using var onEnd = call.FailSoonOn(EtcdException.Stopped, _member.Ended);
-        using var onStall = method.Needs == MemberNeed.Progress
-            ? call.FailSoonOn(EtcdException.Elsewhere, _member.Mover.Stalled)
-            : default;
+        using var onEnd = call.SendAwayOn(EtcdException.Stopped, _member.Ended);
         await _users.WaitUntilKnownAsync(call.Cancellation);
     }
 

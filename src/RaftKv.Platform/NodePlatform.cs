@@ -35,7 +35,7 @@ public sealed record NodePlatform(
     internal bool UsesTls { get; init; }
 
     /// <summary>Whether a port may serve other machines without client certificates.</summary>
-    internal Func<bool> AllowsPlaintext { get; init; } = static () => true;
+    internal Func<bool> AllowsPlaintext { get; init; } = static () => false;
 
     /// <summary>The longest recent turn of the loop; <see langword="null"/>: unknown. Any thread may ask.</summary>
     internal Func<TimeSpan>? LongestTurn { get; init; }

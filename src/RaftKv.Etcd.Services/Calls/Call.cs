@@ -110,6 +110,9 @@ internal abstract class Call : IClientFlow, IWriteCaller
     /// <summary>Whether a watch of this stream has begun in the past, as after a broken stream.</summary>
     public bool IsResumed { get; set; }
 
+    /// <summary>The last responses of a stream when it is sent away; <see langword="null"/>: nothing.</summary>
+    public ILastResponses? LastResponses { get; set; }
+
     /// <summary>Whether the call has surely proposed nothing, so that its client may repeat it elsewhere.</summary>
     public bool MayMove { get; set; }
 
@@ -248,9 +251,21 @@ internal abstract class Call : IClientFlow, IWriteCaller
         return default;
     }
 
-    /// <summary>Calls <see cref="CancelSoon"/> when an event happens, until the result is disposed.</summary>
-    public CancellationTokenRegistration FailSoonOn(Func<EtcdException> reason, CancellationToken happening) =>
-        happening.Register(() => CancelSoon(reason()));
+    /// <summary>
+    /// Ends a call whose client must come again, on another connection or with another login. Every such cause ends a
+    /// call in this way, so that none skips its <see cref="LastResponses"/>.
+    /// </summary>
+    public void SendAway(EtcdException reason)
+    {
+        if (LastResponses is { } last && !IsEnding)
+            last.Begin(reason);
+        else
+            CancelSoon(reason);
+    }
+
+    /// <summary>Calls <see cref="SendAway"/> when an event happens, until the result is disposed.</summary>
+    public CancellationTokenRegistration SendAwayOn(Func<EtcdException> reason, CancellationToken happening) =>
+        happening.Register(() => SendAway(reason()));
 
     /// <summary>
     /// Receives and sends at the same time. A failure of one side cancels the other. Both have ended when this returns,

@@ -31,6 +31,15 @@ internal sealed class ClientMover : IDisposable
     /// <inheritdoc cref="ReplicaCondition.Serves"/>
     public bool Serves => _condition.Serves;
 
+    /// <inheritdoc cref="ReplicaCondition.IsInTrouble"/>
+    public bool IsInTrouble => _condition.IsInTrouble;
+
+    /// <inheritdoc cref="ReplicaCondition.ReachesLeader"/>
+    public bool ReachesLeader => _condition.ReachesLeader;
+
+    /// <summary>How long a renewal waits if its lease is unknown here, and so may have the shortest TTL.</summary>
+    public TimeSpan HoldOfUnknownLease => _options.Hiccup / 8;
+
     /// <summary>Ends the next time that the reads which wait for this member's state must go elsewhere.</summary>
     public CancellationToken FellBehind => _fellBehind.Token;
 
@@ -52,7 +61,7 @@ internal sealed class ClientMover : IDisposable
         return Serves || need switch
         {
             MemberNeed.None => true,
-            MemberNeed.FirstRead => _condition.HasServed,
+            MemberNeed.FirstRead or MemberNeed.Renewals => _condition.HasServed,
             MemberNeed.Leader => _condition.HasServed && _condition.ReachesLeader,
             MemberNeed.Progress => _condition.KeepsWatches,
             _ => false,
@@ -90,7 +99,7 @@ internal sealed class ClientMover : IDisposable
         while (!_isDisposed && _time.GetElapsedTime(began) < HoldOf(need, call));
 
         // etcd's alerts expect a write without a leader to count.
-        if (need == MemberNeed.Leader)
+        if (need is MemberNeed.Leader or MemberNeed.Renewals)
             _proposals.CountFailed();
         throw EtcdException.Elsewhere();
     }
@@ -98,6 +107,9 @@ internal sealed class ClientMover : IDisposable
     /// <summary>The time after which a call is refused, unless the member has recovered.</summary>
     private TimeSpan HoldOf(MemberNeed need, Call call)
     {
+        if (need == MemberNeed.Renewals)
+            return HoldOfUnknownLease;
+
         // etcd's Go client opens a watch again without a pause, and gives a call a hundred attempts. A member that
         // reaches no leader cannot tell whether any other one does.
         if (!MayRecoverSoon)
@@ -106,7 +118,7 @@ internal sealed class ClientMover : IDisposable
             return paces ? AtMost(_options.Hiccup / 2, partOfTimeout: 0.1) : TimeSpan.Zero;
         }
 
-        // etcdctl gives its first renewal three seconds.
+        // A renewal of a long lease. That of a short one has a deadline of its own.
         if (need == MemberNeed.Leader && call.IsStream)
             return _options.Hiccup;
         return _condition.ReachesLeader ? AtMost(LongestHold, partOfTimeout: 0.8) : TimeSpan.MaxValue;

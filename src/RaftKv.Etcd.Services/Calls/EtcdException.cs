@@ -13,6 +13,9 @@ internal sealed class EtcdException(GrpcStatus status, string message) : Excepti
     /// <summary>Why the store has refused the call's request; <see langword="null"/> if it has not said so.</summary>
     public KvReason? Reason { get; private init; }
 
+    /// <summary>Whether this is <see cref="Distrusted"/>.</summary>
+    public bool IsDistrust { get; private init; }
+
     /// <summary>The same failure, with the store's reason for it.</summary>
     public EtcdException Because(KvReason? reason) => new(Status, Message) { Reason = reason };
 
@@ -39,6 +42,13 @@ internal sealed class EtcdException(GrpcStatus status, string message) : Excepti
     /// so etcd's Go client repeats even a write at the next member. It must never follow a proposal.
     /// </summary>
     public static EtcdException Elsewhere() => new(GrpcStatus.Unavailable, "there is no connection available");
+
+    /// <summary>The port would refuse the connection's certificate by now. Clients connect again.</summary>
+    public static EtcdException Distrusted() =>
+        new(GrpcStatus.Unavailable, "etcdserver: the certificate of this connection is no longer trusted")
+        {
+            IsDistrust = true,
+        };
 
     /// <summary>The client has left.</summary>
     public static EtcdException Cancelled() => new(GrpcStatus.Cancelled, "context canceled");

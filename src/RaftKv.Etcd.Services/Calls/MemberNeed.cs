@@ -9,6 +9,9 @@ internal enum MemberNeed
     /// <summary>It has been current once, and so knows the users. The request then shows what else it needs.</summary>
     FirstRead,
 
+    /// <summary>The same, but soon. Each renewal then waits for a leader only as long as its lease allows.</summary>
+    Renewals,
+
     /// <summary>It also reaches a leader, which does the work.</summary>
     Leader,
 

@@ -69,7 +69,7 @@ internal sealed class MemberRules(Store store, UserRules users)
         if (!Apply)
             return;
         var needed = Raft.CommitIndex.Value * ReadyShare;
-        var channels = new MemberChannels(store.Node, GroupId.First);
+        var channels = store.Node.ChannelsOf(GroupId.First);
         var status = await channels.AskStatusAsync(learner, Raft.Options.MemberCallTimeout);
         // Clients repeat a promotion after this error. A learner commits a snapshot long before it has loaded it.
         if (status is not { Condition: MemberCondition.Current } || status.Applied.Value + 1 < needed)

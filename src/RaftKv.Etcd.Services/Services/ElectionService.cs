@@ -84,7 +84,6 @@ internal sealed class ElectionService(Store store, WaitingQueue queue, CallAcces
     /// <summary>Tells the present leader, and then each new leader and each new value.</summary>
     private async Task ObserveAsync(Call call)
     {
-        using var onStall = call.FailSoonOn(EtcdException.Elsewhere, store.Mover.Stalled);
         if (await call.ReadAsync(LeaderRequest.Parser) is not { } request)
             return;
         if (call.Access is { } caller)

@@ -24,7 +24,8 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
             "/etcdserverpb.Lease/LeaseRevoke", "lease/revoke kv/lease/revoke", LeaseRevokeRequest.Parser,
             Method.ForEveryUser, RevokeAsync),
         Method.Stream("/etcdserverpb.Lease/LeaseKeepAlive", "lease/keepalive", LeaseKeepAliveRequest.Parser,
-            KeepAliveAsync),
+            KeepAliveAsync) with
+        { Needs = MemberNeed.Renewals },
         Method.Unary(
             "/etcdserverpb.Lease/LeaseTimeToLive", "lease/timetolive kv/lease/timetolive",
             LeaseTimeToLiveRequest.Parser, Method.ForEveryUser, TimeToLiveAsync) with
@@ -79,6 +80,7 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
         // Null stands for the end of the requests. The budget bounds this queue.
         var renewals = new Handoff<Task<LeaseKeepAliveResponse>?>(int.MaxValue);
         using var share = _budget.Open();
+        using var deadlines = new RenewalDeadlines(store, call);
         await call.RunDuplexAsync(ReceiveAsync, SendAsync);
 
         async Task ReceiveAsync()
@@ -86,6 +88,7 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
             while (await call.ReadAsync(LeaseKeepAliveRequest.Parser) is { } request)
             {
                 share.Add();
+                deadlines.Add(request.ID);
                 await renewals.AddAsync(RenewAsync(request.ID, call), call.Cancellation);
                 await share.WaitForRoomAsync(call.Cancellation);
             }
@@ -109,6 +112,7 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
                 var answered = 1;
                 for (; renewals.Count > 0 && renewals.Peek() is { IsCompletedSuccessfully: true }; answered++)
                     call.Write(await renewals.Take()!);
+                deadlines.Remove(answered);
                 if (!await call.TryFlushAsync())
                     return;
                 share.Remove(answered);

@@ -26,7 +26,7 @@ internal sealed class OtherMembers
     {
         (_store, _own) = (store, Encoding.UTF8.GetBytes(own));
         _timeout = store.AttemptTimeout;
-        _channels = new MemberChannels(store.Node, GroupId.First);
+        _channels = store.Node.ChannelsOf(GroupId.First);
         store.Node.Serve(Service, (_, request) => AnswerAsync(request));
         store.Replica.Notices.Changed += ForgetFormerAddresses;
     }

@@ -70,12 +70,14 @@ internal sealed class WaitingQueue(Store store, LeaseService leases, CallAccess 
     }
 
     /// <summary>
-    /// Tries to delete the key of a call that has failed. After a stop, as after a crash, the key of a client's own
-    /// lease stays, so that the next call with that lease has the same place.
+    /// Tries to delete the key of a call that has failed. After a stop, a crash or the end of a certificate, the key of
+    /// a client's own lease stays, so that the next call with that lease has the same place.
     /// </summary>
     public async Task LeaveAsync(KvRequest deletion, long askedLease, Call call)
     {
-        if (askedLease != 0 && store.IsStopping && call.Cancelled.Status == GrpcStatus.Unavailable)
+        var end = call.Cancelled;
+        var mayReturn = end.Status == GrpcStatus.Unavailable && (store.IsStopping || end.IsDistrust);
+        if (askedLease != 0 && mayReturn)
             return;
         try
         {

@@ -14,6 +14,7 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     /// <summary>The approximate memory of a watch and its wait, without the keys of its range.</summary>
     private const int ObjectsBytes = 768;
 
+    private readonly bool _namesStart = request.StartRevision > 0;
     private readonly bool _wantsPuts = !request.Filters.Contains(WatchCreateRequest.Types.FilterType.Noput);
     private readonly bool _wantsDeletes = !request.Filters.Contains(WatchCreateRequest.Types.FilterType.Nodelete);
 
@@ -29,6 +30,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     /// <summary>The revision of the last event, or the one before <see cref="Start"/>.</summary>
     public long LastEvent { get; private set; } = reader.Next - 1;
 
+    /// <summary>Where a client resumes. Without a start or an event, Go's takes the revision of the creation.</summary>
+    public long ResumesAt => LastEvent < Start && !_namesStart ? LastEvent : LastEvent + 1;
+
     /// <summary>See <see cref="MemoryOf"/>.</summary>
     public long MemoryBytes { get; } = MemoryOf(request);
 
@@ -38,6 +42,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     public KvScan Range => reader.Range;
 
     public bool WantsProgress { get; } = request.ProgressNotify;
+
+    /// <summary>Whether it watches one key from a given revision, as the locks of etcd's clients do.</summary>
+    public bool IsLikeWaiter { get; } = request is { StartRevision: > 0, RangeEnd.IsEmpty: true };
 
     public bool WantsFragments { get; } = request.Fragment;
 

@@ -8,7 +8,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Etcd.Services;
 
 /// <summary>The service <c>Watch</c>. One stream carries many watches.</summary>
-internal sealed class WatchService(Store store, CallAccess access, WatchCounts counts, CancellationToken memberEnded)
+internal sealed class WatchService(Store store, CallAccess access, WatchCounts counts)
 {
     private static readonly ByteString _zero = ByteString.CopyFrom(0);
 
@@ -20,8 +20,6 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
                 store, counts, create => Denial(call, create), range => access.MayStillRead(range, call));
             using var onChangedUsers = access.OnChange(watches.CheckPermissionsSoon);
             using var end = new WatchEnd(watches, call, store.Platform.Time, store.Replica.Raft.Options.Hiccup / 4);
-            using var onStall = store.Mover.Stalled.Register(() => end.Begin(EtcdException.Elsewhere()));
-            using var onStop = memberEnded.Register(() => end.Begin(EtcdException.Stopped()));
             counts.Streams++;
             try
             {

@@ -81,8 +81,8 @@ internal sealed class WatchSet(
     }
 
     /// <summary>
-    /// Tells each quiet watch how far it has come, and sends nothing else from now on, so the stream must end.
-    /// Otherwise a watch would resume at its last event, which the next member may have compacted.
+    /// Tells a quiet watch how far it has come, if it wants progress or would resume at a compacted revision. Nothing
+    /// else is sent from now on, so the stream must end.
     /// </summary>
     public void ReportLastProgress()
     {
@@ -165,8 +165,16 @@ internal sealed class WatchSet(
             Turns.Add(MessageWork);
             var reached = watch.IsCurrent ? Revision : Math.Min(Revision, watch.QuietThrough);
             // Older Go clients resume at the revision of a report, and would get its event twice.
-            if (!watch.HasEnded && watch.LastEvent < reached)
-                _responses.Add(new WatchResponse { Header = store.Header(reached), WatchId = watch.Id });
+            if (!watch.HasEnded && watch.LastEvent < reached && NeedsLastProgress(watch))
+            {
+                _responses.Add(new WatchResponse
+                {
+                    Header = store.Header(reached),
+                    WatchId = watch.Id,
+                    IsUnasked = !watch.WantsProgress,
+                });
+            }
+
             if (Turns.IsSliceOver)
                 break;
         }
@@ -174,6 +182,17 @@ internal sealed class WatchSet(
         if (watches.Count > 0)
             Signal();
     }
+
+    /// <summary>Many clients take the first event of a response without a check, so each report is a risk.</summary>
+    private bool NeedsLastProgress(Watch watch) =>
+        watch.WantsProgress || watch.ResumesAt < store.StateMachine.OldestRevision || MayMeetUnseenCompaction(watch);
+
+    /// <summary>
+    /// A member that is not current may have missed a compaction. That is likely only if the store has had one. But a
+    /// waiter for a lock would lose its place, so it also gets the report before the first.
+    /// </summary>
+    private bool MayMeetUnseenCompaction(Watch watch) => !store.Mover.Serves && !store.IsStopping
+        && (watch.IsLikeWaiter || store.StateMachine.OldestRevision > store.StateMachine.State.BeganAt);
 
     private void CheckPermissions()
     {

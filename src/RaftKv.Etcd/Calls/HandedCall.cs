@@ -149,10 +149,14 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
 
     private async Task<EtcdException?> RunWaitingAsync(Method method, EtcdServices services)
     {
+        var trustEnded = http.Connection?.TrustEnded ?? CancellationToken.None;
+        if (trustEnded.IsCancellationRequested)
+            return EtcdException.Distrusted();
         var inputEnded = http.Connection?.AddWaiting() ?? CancellationToken.None;
         try
         {
             using var onEnd = inputEnded.UnsafeRegister(static call => ((HandedCall)call!).OnEnd(), this);
+            using var onDistrust = trustEnded.UnsafeRegister(static call => ((HandedCall)call!).OnDistrust(), this);
             return await services.RunAsync(method.Path, this);
         }
         finally
@@ -179,6 +183,8 @@ internal sealed class HandedCall(HttpCall http, Crossing loop, Crossing pool) : 
         var reason = http.Cancelled();
         loop.Post(() => CancelSoon(reason));
     }
+
+    private void OnDistrust() => loop.Post(() => SendAway(EtcdException.Distrusted()));
 
     /// <returns>False if the client has left, or the call was cancelled.</returns>
     private async ValueTask<bool> OnPoolAsync(Func<Task> transfer)

@@ -53,7 +53,10 @@ internal sealed class JsonCall : HttpCall
 
     public override async ValueTask WriteAsync(IMessage response, CancellationToken cancellationToken)
     {
-        var pieces = JsonText.PiecesOf(response);
+        // A reader that has not asked for progress may take the list of events for granted.
+        var pieces = response is Protocol.WatchResponse { IsUnasked: true }
+            ? [JsonText.Format(response)[..^1], ",\"events\":[]}"]
+            : JsonText.PiecesOf(response);
         await WriteObjectAsync(_isStream ? pieces.Prepend("{\"result\":").Append("}\n") : pieces, cancellationToken);
     }
 
@@ -213,8 +216,9 @@ internal sealed class JsonCall : HttpCall
             await FlushChunkAsync(cancellationToken);
         }
 
+        // Write would ask for a buffer of any size. Before the first flush, Kestrel may answer that with an empty one.
         if (_framesChunks)
-            Writer.Write("\r\n"u8);
+            Encoding.UTF8.GetBytes("\r\n", Writer);
         _isInsideObject = false;
     }
 

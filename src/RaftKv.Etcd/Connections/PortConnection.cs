@@ -54,6 +54,9 @@ internal sealed class PortConnection(
 
     public Uploads Uploads => uploads;
 
+    /// <summary>See <see cref="ConnectionTrust.Ended"/>.</summary>
+    public CancellationToken TrustEnded { get; } = context.Features.Get<ConnectionTrust>()?.Ended ?? default;
+
     /// <summary>The streams in Kestrel; <see langword="null"/> for HTTP/1.1.</summary>
     public ConnectionStreams? Streams { get; private set; }
 

@@ -12,11 +12,12 @@ namespace RaftKv.Etcd.Connections;
 
 /// <summary>
 /// The TLS of the etcd port. It logs the certificates that it refuses, and ends a connection whose certificate it would
-/// refuse by now.
+/// refuse by now. Calls that wait are sent away at once, and the others get one interval to end.
 /// </summary>
 internal sealed class TlsPort(ILogger log, TimeProvider time)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _shortestInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Lock _gate = new();
     private readonly ThrottledWarnings _refusals = new(log, time, "The etcd port has refused");
@@ -57,24 +58,34 @@ internal sealed class TlsPort(ILogger log, TimeProvider time)
         DateTimeOffset end = shown.NotAfter;
         var whyRevoked = connection.Features.Get<CheckedTlsOptions>()?.WhyRevoked
             ?? (() => end < time.GetUtcNow() ? "its certificate has expired" : null);
-        var lifetime = connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>();
+        using var distrust = new CancellationTokenSource();
+        connection.Features.Set(new ConnectionTrust(distrust.Token));
+        var serving = next(connection);
         string? reason = null;
-        await using var timer = time.CreateTimer(_ => Check(), null, _interval, _interval);
-        await next(connection);
-
-        // Calls in progress get one interval to end. Streams would never do so.
-        void Check()
+        while (reason is null && !await EndsWithinAsync(serving, UntilNextCheck(end)))
+            reason = whyRevoked();
+        if (reason is not null)
         {
-            if (reason is not null)
-            {
+            Warn(_closings, connection, reason);
+            // The client must know of the close first, or it would open its streams again on this connection.
+            connection.Features.GetRequiredFeature<IConnectionLifetimeNotificationFeature>().RequestClose();
+            await distrust.CancelAsync();
+            if (!await EndsWithinAsync(serving, _interval))
                 connection.Abort(new ConnectionAbortedException(reason));
-            }
-            else if ((reason = whyRevoked()) is not null)
-            {
-                Warn(_closings, connection, reason);
-                lifetime.RequestClose();
-            }
         }
+
+        await serving;
+    }
+
+    private TimeSpan UntilNextCheck(DateTimeOffset end) =>
+        new(Math.Clamp((end - time.GetUtcNow()).Ticks, _shortestInterval.Ticks, _interval.Ticks));
+
+    private async Task<bool> EndsWithinAsync(Task serving, TimeSpan wait)
+    {
+        using var timer = new CancellationTokenSource();
+        await Task.WhenAny(serving, Task.Delay(wait, time, timer.Token));
+        await timer.CancelAsync();
+        return serving.IsCompleted;
     }
 
     private void Warn(ThrottledWarnings warnings, ConnectionContext connection, string reason)

@@ -41,7 +41,7 @@ internal sealed class SegmentLinks(string directory)
     {
         var hasRestored = false;
         foreach (var link in HaveLog ? Links : [])
-            hasRestored |= UnixFile.TryLink(link, SegmentOf(link));
+            hasRestored |= TryLink(link, SegmentOf(link));
         if (hasRestored)
             UnixFile.FlushDirectory(directory);
     }
@@ -50,7 +50,7 @@ internal sealed class SegmentLinks(string directory)
     public void Restore(string segment)
     {
         if (_areComplete && !File.Exists(segment))
-            UnixFile.TryLink(LinkOf(segment), segment);
+            TryLink(LinkOf(segment), segment);
     }
 
     /// <summary>Replaces all links, because a copy of the directory may have made files of them.</summary>
@@ -61,7 +61,7 @@ internal sealed class SegmentLinks(string directory)
         File.Delete(_marker);
         Array.ForEach(Links, File.Delete);
         _areComplete = DataPaths.OwnIn(directory, DataPaths.SegmentPattern).ToList()
-            .TrueForAll(segment => UnixFile.TryLink(segment, LinkOf(segment)));
+            .TrueForAll(segment => TryLink(segment, LinkOf(segment)));
         Mark();
     }
 
@@ -69,7 +69,7 @@ internal sealed class SegmentLinks(string directory)
     public void Add(string segment)
     {
         File.Delete(LinkOf(segment));
-        _areComplete = _areComplete && UnixFile.TryLink(segment, LinkOf(segment));
+        _areComplete = _areComplete && TryLink(segment, LinkOf(segment));
         Mark();
     }
 
@@ -78,10 +78,26 @@ internal sealed class SegmentLinks(string directory)
     {
         if (!File.Exists(LinkOf(segment)))
             return;
-        UnixFile.TryLink(LinkOf(segment), segment);
+        TryLink(LinkOf(segment), segment);
         File.Delete(LinkOf(segment));
         if (Links.Length == 0)
             File.Delete(_marker);
+    }
+
+    /// <summary>Gives a file a second name, unless that is taken, or the file system has no hard links.</summary>
+    private static bool TryLink(string file, string name)
+    {
+        if (OperatingSystem.IsWindows() || File.Exists(name))
+            return false;
+        try
+        {
+            File.CreateHardLink(name, file);
+            return true;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
     }
 
     private static string LinkOf(string segment) => Path.ChangeExtension(segment, Ending);

@@ -5,8 +5,8 @@ using RaftKv.Storage;
 namespace RaftKv.Hosting.Disk;
 
 /// <summary>
-/// Flushes and locks that throw when they fail. The runtime (.NET 10.0.12) ignores every error of <c>fsync</c> and
-/// <c>flock</c> on Unix and cannot flush a directory.
+/// The calls for files that .NET lacks. It cannot flush a directory, or the data of a file alone, and it ignores the
+/// errors of <c>flock</c>.
 /// </summary>
 internal static partial class UnixFile
 {
@@ -115,9 +115,6 @@ internal static partial class UnixFile
         return new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
-    /// <summary>Gives a file a second name. It fails if that name is taken, and always on Windows.</summary>
-    public static bool TryLink(string file, string name) => !OperatingSystem.IsWindows() && Link(file, name) == 0;
-
     /// <summary>What identifies a file on Linux; <see langword="null"/> if the system does not say it.</summary>
     /// <exception cref="EntryPointNotFoundException">The C library is too old.</exception>
     public static (ulong Device, ulong Inode)? InodeOf(string path) =>
@@ -188,9 +185,6 @@ internal static partial class UnixFile
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Open(string path, int flags);
-
-    [LibraryImport("libc", EntryPoint = "link", StringMarshalling = StringMarshalling.Utf8)]
-    private static partial int Link(string file, string name);
 
     [LibraryImport("libc", EntryPoint = "openat", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int OpenAt(SafeFileHandle directory, string name, int flags);

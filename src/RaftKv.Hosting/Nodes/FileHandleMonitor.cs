@@ -4,7 +4,7 @@ using RaftKv.Hosting.Sockets;
 namespace RaftKv.Hosting.Nodes;
 
 /// <summary>
-/// Ends the process when it is about to run out of file handles. Without one, the runtime (.NET 10.0.12) can start no
+/// Ends the process when it is about to run out of file handles. Without one, the runtime (.NET 11.0.0) can start no
 /// thread: it crashes, or its thread pool never runs anything again, and the node hangs without a message.
 /// </summary>
 /// <remarks>

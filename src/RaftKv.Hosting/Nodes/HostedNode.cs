@@ -104,7 +104,7 @@ internal sealed partial class HostedNode : IDisposable
         health.Certificate = () => CertificateExpiry.MostUrgent(
             new[] { Certificates?.Expiry, ClientCertificates?.Expiry }.OfType<CertificateExpiry>(),
             DateTimeOffset.UtcNow);
-        health.RefusedCertificate = () => Certificates?.Warning ?? ClientCertificates?.Warning;
+        health.AddWarning(() => Certificates?.Warning ?? ClientCertificates?.Warning);
         health.Add(
             NodeHealth.Certificates,
             () => ServesClientsElsewhere && !health.HasPeers ? null : Certificates?.Fault(health.HasPeers));

@@ -1,10 +1,12 @@
+using System.Globalization;
 using System.Reflection;
 
 namespace RaftKv.Hosting.Nodes;
 
 /// <summary>
 /// Finds the mistakes that the framework's binder lets pass. It skips a value of the wrong shape, accepts any number
-/// for an enum, and combines a list of names: <c>Start=Init,Join</c> would begin a recovery.
+/// for an enum, and combines a list of names: <c>Start=Init,Join</c> would begin a recovery. Its own
+/// messages name types of .NET.
 /// </summary>
 internal static class SettingValue
 {
@@ -22,10 +24,18 @@ internal static class SettingValue
 
         var type = setting.PropertyType;
         return entry is not null ? "must be a single value"
-            : type.IsEnum && value is { Length: > 0 } && !IsOneOf(type, value)
-                ? $"must be {string.Join(" or ", Enum.GetNames(type))}, but is '{value}'"
+            : value is { Length: > 0 } && Expected(Nullable.GetUnderlyingType(type) ?? type, value) is { } expected
+                ? $"must be {expected}, but is '{value}'"
                 : null;
     }
+
+    /// <summary>Describes the right values; <see langword="null"/> if the text is one.</summary>
+    private static string? Expected(Type type, string text) =>
+        type.IsEnum && !IsOneOf(type, text) ? string.Join(" or ", Enum.GetNames(type))
+        : type == typeof(bool) && !bool.TryParse(text, out _) ? "true or false"
+        : type == typeof(int) && !int.TryParse(text, CultureInfo.InvariantCulture, out _)
+            ? $"a whole number up to {int.MaxValue}"
+        : null;
 
     private static bool IsOneOf(Type names, string text) =>
         !text.Contains(',') && Enum.TryParse(names, text, ignoreCase: true, out var value)

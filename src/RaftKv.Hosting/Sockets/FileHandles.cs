@@ -6,7 +6,7 @@ namespace RaftKv.Hosting.Sockets;
 /// <summary>
 /// The limit of open files and sockets of this process. Connections must not use the last ones. A thread needs two
 /// handles, an assembly one, and the log one for its next segment. If a thread of the pool cannot start for lack of
-/// handles, the runtime (.NET 10.0.12) aborts the process, or the pool never runs anything again.
+/// handles, the runtime (.NET 11.0.0) aborts the process, or the pool never runs anything again.
 /// </summary>
 internal static class FileHandles
 {

@@ -64,7 +64,8 @@ internal sealed partial class SocketNetwork(
     internal SocketConnection[] Connections => [.. _open.OfType<SocketConnection>()];
 
     /// <summary>Says why an address must not be bound; <see langword="null"/> if it may.</summary>
-    internal Func<IPEndPoint, string?> WhyNotListen { get; init; } = static _ => null;
+    internal Func<IPEndPoint, string?> WhyNotListen { get; init; } =
+        static address => IPAddress.IsLoopback(address.Address) ? null : $"nothing allows a port at {address}";
 
     /// <summary>Holds decrypted bytes until they are delivered, for one connection after the other.</summary>
     internal byte[] Decrypted { get; } = credentials is null ? [] : new byte[64 * 1024];

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Security.Cryptography;
 using Microsoft.Extensions.Logging;
+using RaftKv.Hosting.Threading;
 using RaftKv.Rpc;
 
 namespace RaftKv.Hosting.Sockets;
@@ -11,10 +12,18 @@ namespace RaftKv.Hosting.Sockets;
 /// </summary>
 internal sealed partial class TlsCredentials
 {
+    private const string Hanging = "the disk with their files does not answer";
+
     /// <summary>For so long, the files are not judged again, and a check of a connection does not read them.</summary>
     private static readonly TimeSpan _fresh = TimeSpan.FromSeconds(2);
 
+    /// <summary>How long the first handshake waits for files that hang. Later ones do not wait.</summary>
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
+
     private readonly object _gate = new();
+
+    // Not the pool: the handshakes that wait at the gate may have all its threads.
+    private readonly SpareThread _reader = new("certificates");
     private readonly TlsOptions _options;
     private readonly ILogger _logger;
     private readonly bool _isNode;
@@ -23,6 +32,10 @@ internal sealed partial class TlsCredentials
     private string? _problem;
     private (TlsTexts Texts, long At)? _refused;
     private long _readAt;
+
+    // Only this task changes the certificates, and only one runs at a time.
+    private volatile Task _reading = Task.CompletedTask;
+    private volatile bool _isLate;
 
     // When the CA files were last seen to change.
     private long _authoritiesChangedAt = Stopwatch.GetTimestamp();
@@ -54,7 +67,7 @@ internal sealed partial class TlsCredentials
     public bool IsForMembers { get; set; }
 
     /// <summary>Why the files are not in force; <see langword="null"/> if they are. Any thread may read it.</summary>
-    public string? Problem => _problem;
+    public string? Problem => _isLate && !_reading.IsCompleted ? Hanging : _problem;
 
     /// <summary>Whether these are the certificates of a node.</summary>
     public bool IsNode => _isNode;
@@ -90,24 +103,19 @@ internal sealed partial class TlsCredentials
     /// <summary>Prepares a handshake with the present certificates. Any thread may call this.</summary>
     public TlsHandshake CreateHandshake() => new(Current());
 
-    /// <summary>The present certificates.</summary>
+    /// <summary>The present certificates. While their files hang, they are those that were last read.</summary>
     public Certificates Current()
     {
         lock (_gate)
         {
             Volatile.Write(ref _readAt, Stopwatch.GetTimestamp());
-            try
-            {
-                Reload(TlsTexts.Read(_options));
-            }
-            catch (Exception exception) when (IsFailure(exception))
-            {
-                // Each handshake finds the same problem.
-                if (exception.Message != _problem)
-                    LogNotReloaded(_logger, exception.Message);
-                _problem = exception.Message;
-            }
-
+            if (!_reading.IsCompleted)
+                return _certificates;
+            _isLate = false;
+            _reading = _reader.Run(ReadFiles);
+            _isLate = !_reading.Wait(_patience);
+            if (_isLate)
+                LogNotReloaded(_logger, Hanging);
             return _certificates;
         }
     }
@@ -115,6 +123,21 @@ internal sealed partial class TlsCredentials
     /// <summary>Whether an exception says that a file cannot be used.</summary>
     public static bool IsFailure(Exception exception) =>
         exception is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException;
+
+    private void ReadFiles()
+    {
+        try
+        {
+            Reload(TlsTexts.Read(_options));
+        }
+        catch (Exception exception) when (IsFailure(exception))
+        {
+            // Each handshake finds the same problem.
+            if (exception.Message != _problem)
+                LogNotReloaded(_logger, exception.Message);
+            _problem = exception.Message;
+        }
+    }
 
     private void Reload(TlsTexts texts)
     {

@@ -21,8 +21,9 @@ internal static partial class StrayFlags
     {
         var command = parsed.CommandResult.Command;
         var data = command.Arguments.SelectMany(argument => parsed.GetResult(argument)?.Tokens ?? []).ToArray();
+        var isData = data.ToHashSet<Token>(ReferenceEqualityComparer.Instance);
         return from token in parsed.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
-               where data.Contains(token, ReferenceEqualityComparer.Instance) && Shape().IsMatch(token.Value)
+               where isData.Contains(token) && Shape().IsMatch(token.Value)
                let flag = token.Value.Split('=')[0]
                let advice = Advice(flag, command, isKey: ReferenceEquals(token, data[0]))
                where advice.Length > 0

@@ -1,10 +1,13 @@
 namespace RaftKv.Consensus;
 
 /// <summary>An administrator's request. Most of them go to the leader.</summary>
-internal abstract record AdministrationRequest
+internal closed record AdministrationRequest
 {
     /// <summary>Whether the request is idempotent.</summary>
     internal abstract bool IsRepeatable { get; }
+
+    /// <summary>Whether only an administrator may send the request.</summary>
+    internal abstract bool IsRestricted { get; }
 }
 
 /// <summary>Asks the leader to transfer leadership.</summary>
@@ -12,6 +15,8 @@ internal abstract record AdministrationRequest
 internal sealed record TransferRequest(NodeId Successor) : AdministrationRequest
 {
     internal override bool IsRepeatable => true;
+
+    internal override bool IsRestricted => true;
 
     /// <inheritdoc/>
     public override string ToString() =>
@@ -29,6 +34,8 @@ internal sealed record MembershipRequest(IReadOnlyList<MemberChange> Changes, bo
     // A change is not idempotent: a second attempt fails, because the node was already added, promoted or removed.
     internal override bool IsRepeatable => Changes.Count == 0;
 
+    internal override bool IsRestricted => Changes.Count > 0;
+
     /// <inheritdoc/>
     public override string ToString() => Changes.Count > 0 ? string.Join(" and ", Changes.Select(Describe))
         : WhenSettled ? "Completing the change of the members"
@@ -40,18 +47,20 @@ internal sealed record MembershipRequest(IReadOnlyList<MemberChange> Changes, bo
         MemberChangeKind.Promote => $"Promoting {change.Id.Name}",
         MemberChangeKind.Demote => $"Demoting {change.Id.Name}",
         MemberChangeKind.Remove => $"Removing {change.Id.Name}",
-        MemberChange.Annotate => $"Describing {change.Id.Name}",
-        _ => $"Moving {change.Id.Name} to {change.Address}",
+        MemberChangeKind.Annotate => $"Describing {change.Id.Name}",
+        MemberChangeKind.Move => $"Moving {change.Id.Name} to {change.Address}",
     };
 }
 
 /// <summary>Asks a server, leader or not, for its own status.</summary>
 internal sealed record StatusRequest : AdministrationRequest
 {
-    /// <summary>How long a server whose leader is silent may wait for the next one. Older ones never wait.</summary>
+    /// <summary>How long a server whose leader is silent may wait for the next one.</summary>
     public TimeSpan Wait { get; init; }
 
     internal override bool IsRepeatable => true;
+
+    internal override bool IsRestricted => false;
 
     /// <inheritdoc/>
     public override string ToString() => "Asking for the status of a server";
@@ -70,6 +79,8 @@ internal sealed record SnapshotRequest(SnapshotId Snapshot, long Offset, bool Is
     public bool IsFirst => Snapshot == SnapshotId.None;
 
     internal override bool IsRepeatable => true;
+
+    internal override bool IsRestricted => true;
 
     /// <inheritdoc/>
     public override string ToString() => "Reading a snapshot";

@@ -47,6 +47,27 @@ public enum InputKind : byte
     /// The batch of inputs is complete. Step this once after each batch, to send what the batch has appended.
     /// </summary>
     BatchEnd,
+
+    /// <summary>A server refuses connections, or this one has just started.</summary>
+    Gone,
+
+    /// <summary>The leader shall append an entry without a command.</summary>
+    Mark,
+
+    /// <summary>The leader shall send its commit index to the followers that lack it.</summary>
+    AnnounceCommit,
+
+    /// <summary>More of a long message between this node and a peer's has arrived.</summary>
+    LinkBusy,
+
+    /// <summary>The driver can read other entries from its disk from now on.</summary>
+    Spilled,
+
+    /// <summary>Spilled entries were read for a follower.</summary>
+    SpillRead,
+
+    /// <summary>A majority cannot read an entry of the leader.</summary>
+    EntryRefused,
 }
 
 /// <summary>
@@ -56,27 +77,6 @@ public enum InputKind : byte
 [EditorBrowsable(EditorBrowsableState.Never)]
 public readonly record struct Input
 {
-    /// <summary>The kind of <see cref="Gone"/>. It follows the public kinds.</summary>
-    internal const InputKind GoneKind = (InputKind)13;
-
-    /// <summary>The kind of <see cref="Mark"/>.</summary>
-    internal const InputKind MarkKind = (InputKind)14;
-
-    /// <summary>The kind of <see cref="AnnounceCommit"/>.</summary>
-    internal const InputKind AnnounceCommitKind = (InputKind)15;
-
-    /// <summary>The kind of <see cref="LinkBusy"/>.</summary>
-    internal const InputKind LinkBusyKind = (InputKind)16;
-
-    /// <summary>The kind of <see cref="Spilled"/>.</summary>
-    internal const InputKind SpilledKind = (InputKind)17;
-
-    /// <summary>The kind of <see cref="SpillRead"/>.</summary>
-    internal const InputKind SpillReadKind = (InputKind)18;
-
-    /// <summary>The kind of <see cref="EntryRefused"/>.</summary>
-    internal const InputKind EntryRefusedKind = (InputKind)19;
-
     private static readonly Input _timePassed = new(InputKind.TimePassed);
     private static readonly Input _batchEnd = new(InputKind.BatchEnd);
 
@@ -192,21 +192,22 @@ public readonly record struct Input
         new(InputKind.Transfer, proposalNumber) { Target = target };
 
     /// <summary>The leader shall send its commit index to the followers that lack it.</summary>
-    internal static Input AnnounceCommit() => new(AnnounceCommitKind);
+    internal static Input AnnounceCommit() => new(InputKind.AnnounceCommit);
 
     /// <summary>A server refuses connections. Without a server: this one has just started.</summary>
-    internal static Input Gone(NodeId server) => new(GoneKind) { Target = server };
+    internal static Input Gone(NodeId server) => new(InputKind.Gone) { Target = server };
 
     /// <summary>More of a long message between this node and a peer's has arrived, in either direction.</summary>
     /// <param name="peer">The peer.</param>
     /// <param name="term">Its term, if it goes from this group's leader to a follower; otherwise zero.</param>
-    internal static Input LinkBusy(NodeId peer, Term term) => new(LinkBusyKind, term.Value) { Target = peer };
+    internal static Input LinkBusy(NodeId peer, Term term) =>
+        new(InputKind.LinkBusy, term.Value) { Target = peer };
 
     /// <summary>A majority cannot read an entry that the leader of this term has sent.</summary>
-    internal static Input EntryRefused(Term term) => new(EntryRefusedKind, term.Value);
+    internal static Input EntryRefused(Term term) => new(InputKind.EntryRefused, term.Value);
 
     /// <summary>Lets a leader append an <see cref="EntryKind.NoOp"/> with data. There is no result.</summary>
-    internal static Input Mark(ReadOnlyMemory<byte> data) => new(MarkKind) { Command = data };
+    internal static Input Mark(ReadOnlyMemory<byte> data) => new(InputKind.Mark) { Command = data };
 
     /// <summary>A linearizable read.</summary>
     public static Input Read(long readNumber, bool byLease) => new(InputKind.Read, readNumber, byLease);
@@ -237,11 +238,11 @@ public readonly record struct Input
         new(InputKind.SnapshotStored, nextOffset, complete) { Message = message };
 
     /// <summary>The driver can read these entries from its disk from now on; <see langword="null"/>: none.</summary>
-    internal static Input Spilled(SpilledRange? range) => new(SpilledKind, rest: range);
+    internal static Input Spilled(SpilledRange? range) => new(InputKind.Spilled, rest: range);
 
     /// <summary>Spilled entries were read for a follower. There are none if they were deleted first.</summary>
     internal static Input SpillRead(NodeId to, ReadOnlyMemory<LogEntry> entries, long windowBytes) =>
-        new(SpillReadKind, windowBytes, rest: entries) { Target = to };
+        new(InputKind.SpillRead, windowBytes, rest: entries) { Target = to };
 
     private sealed record ChangeRequest(IReadOnlyList<MemberChange> Changes, NodeId[] Disconnected);
 

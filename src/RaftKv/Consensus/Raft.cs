@@ -201,25 +201,25 @@ public sealed partial class Raft
             case InputKind.SnapshotStored:
                 OnSnapshotStored(input.Message, input.NextOffset, input.Complete);
                 break;
-            case Input.SpilledKind:
+            case InputKind.Spilled:
                 _spilled = input.Range;
                 break;
-            case Input.SpillReadKind:
+            case InputKind.SpillRead:
                 OnSpillRead(input.Target, input.Entries, input.WindowBytes);
                 break;
-            case Input.GoneKind:
+            case InputKind.Gone:
                 OnGone(input.Target);
                 break;
-            case Input.AnnounceCommitKind:
+            case InputKind.AnnounceCommit:
                 AnnounceCommit();
                 break;
-            case Input.LinkBusyKind:
+            case InputKind.LinkBusy:
                 OnLinkBusy(input.Target, input.Term);
                 break;
-            case Input.EntryRefusedKind:
+            case InputKind.EntryRefused:
                 OnEntryRefused(input.Term);
                 break;
-            case Input.MarkKind:
+            case InputKind.Mark:
                 OnMark(input.Command);
                 break;
             case InputKind.BatchEnd:
@@ -308,6 +308,9 @@ public sealed partial class Raft
                 break;
             case MessageKind.ReadIndexReply:
                 OnReadIndexReply(message);
+                break;
+            default:
+                // The codec has refused any other kind.
                 break;
         }
     }

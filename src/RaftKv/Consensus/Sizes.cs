@@ -69,9 +69,6 @@ internal sealed record Sizes
     /// <summary>The size of a block of the history, unless one record is larger.</summary>
     public int HistoryBlockBytes { get; init; } = 64 * 1024;
 
-    /// <summary>Older blocks of the history move to the scratch file, although the memory is not full.</summary>
-    public int WarmHistoryBlocks { get; init; } = 32;
-
     /// <summary>The history has the whole value of a key again after so many Appends in a row; at most 254.</summary>
     public int AppendsInRow { get; init; } = 254;
 
@@ -162,7 +159,6 @@ internal sealed record Sizes
         RequireWithin(LogChunkBits, 1, 30);
         RequireWithin(TablePageBits, 1, 30);
         RequireWithin(AppendsInRow, 1, 254);
-        RequireWithin(WarmHistoryBlocks, 1, int.MaxValue);
         RequireWithin(SortedRunKeys, 2, int.MaxValue);
         // With 0, the work that these divide would never proceed.
         RequireWithin(SliceWork, 1, int.MaxValue);

@@ -142,7 +142,9 @@ internal sealed class ClusterStatus(int shard = 0)
     /// <summary>The nodes with a fault that does not heal by itself. A node that is only down has none.</summary>
     private string[] Unhealthy() =>
     [
-        .. Known.Where(server => server.Faults.Count > 0).Select(server => server.Id)
+        // Without a leader, each node is behind, and none is the cause.
+        .. Known.Where(server => server.Faults.Count > 0 || (Leader is not null && server.ConditionRemarks.Count > 0))
+            .Select(server => server.Id)
             .Union(from follower in Leader?.Followers ?? [] where follower.HasLostData select follower.Id)
             .Union(from follower in Leader?.Followers ?? [] where follower.RepeatsSnapshots select follower.Id)
             .Union(Stuck)

@@ -11,12 +11,6 @@ internal sealed class PeerTraffic(NodeId peer)
     /// <summary>The bytes that the connection has accepted.</summary>
     public long SentBytes { get; set; }
 
-    /// <summary>The memory limit that the other node has reported with its last message; 0: none.</summary>
-    public long MemoryBytes { get; set; }
-
-    /// <summary>The timestamp until which the other node's report of a full heap counts.</summary>
-    public long HeapIsFullUntil { get; set; } = long.MinValue;
-
     /// <summary>The timestamp before which the other node gets no further report of a long message.</summary>
     public long NextArrivalReportAt { get; set; } = long.MinValue;
 

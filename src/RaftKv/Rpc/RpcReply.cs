@@ -32,10 +32,6 @@ internal sealed class RpcReply : IClientFlow
     /// <inheritdoc cref="RpcServerConnection.IsUnproven"/>
     public bool IsUnproven => _connection is { IsUnproven: true };
 
-    /// <summary>Whether the client may be inside a member of a release that cannot say so.</summary>
-    public bool MayBeInOldMember =>
-        _connection is { IsUnproven: true, NewestVersion: < ProtocolVersions.WithMemberClients };
-
     /// <inheritdoc cref="RpcServerConnection.Login"/>
     public LoginCheck? Login => _connection?.Login;
 

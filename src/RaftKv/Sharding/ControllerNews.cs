@@ -2,7 +2,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
-using RaftKv.Server;
 using RaftKv.Wire;
 
 namespace RaftKv.Sharding;
@@ -11,15 +10,17 @@ namespace RaftKv.Sharding;
 /// Tells the nodes outside the controller who its members are. All members that such a node knows may have gone, and
 /// the present ones need not share a shard with it.
 /// </summary>
-/// <param name="node">This node.</param>
 /// <param name="controller">Its replica of the controller, which may be blank.</param>
 /// <param name="route">The route of the news.</param>
 /// <param name="calls">The connections to the other nodes.</param>
-internal sealed class ControllerNews(RaftNode node, Raft controller, Route route, NodeCalls calls) : IRpcService
+/// <param name="time">The clock.</param>
+/// <param name="founding">Returns the fingerprint of the cluster, or 0.</param>
+internal sealed class ControllerNews(
+    Raft controller, Route route, NodeCalls calls, TimeProvider time, Func<ulong> founding) : IRpcService
 {
     private const int TimeoutsBetweenNews = 5;
 
-    private long _sentAt = node.Time.GetTimestamp();
+    private long _sentAt = time.GetTimestamp();
 
     /// <summary>The committed members of which this node has heard last.</summary>
     public Configuration Members { get; private set; } = Configuration.Empty;
@@ -31,10 +32,10 @@ internal sealed class ControllerNews(RaftNode node, Raft controller, Route route
     public void Send(ShardMap map)
     {
         var members = controller.Configuration;
-        var isDue = node.Time.GetElapsedTime(_sentAt) >= TimeoutsBetweenNews * controller.Options.ElectionTimeout;
+        var isDue = time.GetElapsedTime(_sentAt) >= TimeoutsBetweenNews * controller.Options.ElectionTimeout;
         if (!isDue || controller.Role != Role.Leader || controller.ConfigurationIndex > controller.CommitIndex)
             return;
-        _sentAt = node.Time.GetTimestamp();
+        _sentAt = time.GetTimestamp();
         foreach (var other in map.Nodes.Where(other => members.Find(new NodeId(other.Id)) is null))
             calls.Tell(other, route, ConfigurationCodec.Encode(members));
     }
@@ -43,7 +44,7 @@ internal sealed class ControllerNews(RaftNode node, Raft controller, Route route
     public void OnRequest(in Frame request, RpcReply reply)
     {
         if (ConfigurationCodec.TryDecode(request.Body.ToArray(), out var members)
-            && node.Founding != 0 && members.Founding == node.Founding)
+            && founding() != 0 && members.Founding == founding())
             Members = members;
         reply.Send(new KvReply(KvStatus.Ok));
     }

@@ -60,10 +60,11 @@ public sealed class ShardHost : IDisposable
         _calls = _clerk.CallNodes();
         Calls = new ShardCalls(this, _clerk, _calls);
         _askingForMap = new BackgroundJob(Background);
-        _exchange = new LoadExchange(this, _calls, new Route(ServiceId.ShardLoads, controller.Group));
+        _exchange = new LoadExchange(
+            this, _calls, new Route(ServiceId.ShardLoads, controller.Group), controller.Replica.Members.Loads);
         _limits = new StoredLimits(controller.Replica.Raft, controller.StateMachine, Loads, Calls, Background);
         var newsRoute = new Route(ServiceId.ControllerMembers, controller.Group);
-        _news = new ControllerNews(Node, controller.Replica.Raft, newsRoute, _calls);
+        _news = new ControllerNews(controller.Replica.Raft, newsRoute, _calls, Node.Time, () => Node.Founding);
         Node.Rpc.Register(newsRoute, _news);
         controller.Settings.BecomeController(WhyForbidden);
         Node.Rpc.Register(new Route(ServiceId.KeyValue, controller.Group), new MapService(this));

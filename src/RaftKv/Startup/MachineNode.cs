@@ -16,11 +16,14 @@ internal sealed class MachineNode<TResult> : IMemberNode
     private const int TimeoutsOfStuckCall = 100;
 
     private readonly List<Replica<TResult>> _replicas = [];
+    private readonly JoinGate _gate = new();
+    private readonly RuntimeGuard? _runtime;
 
-    private MachineNode(KvServerOptions options, NodePlatform platform)
+    private MachineNode(KvServerOptions options, NodePlatform platform, RuntimeGuard? runtime)
     {
+        _runtime = runtime;
         Options = options;
-        Node = new RaftNode(options.Node with { HasOwnStateMachine = true }, platform);
+        Node = new RaftNode(options.Node with { HasOwnStateMachine = true }, platform, _gate.MayJoin);
     }
 
     public RaftNode Node { get; }
@@ -43,20 +46,21 @@ internal sealed class MachineNode<TResult> : IMemberNode
         CancellationToken cancellationToken = default)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Node");
+        var runtime = await RuntimeGuard.OpenAsync(options, platform.Disk, log);
         var storage = NodeDirectory.LoggingCuts(options.Server.Storage, platform.Logging);
         options = options with { Server = options.Server with { Storage = storage, Advice = options.Advice } };
         if (options.Plan is not null)
             (options, _) = await MemberStart.PrepareAsync(options, platform, log);
         try
         {
-            return await StartOnceAsync(options, machines, platform, log, cancellationToken);
+            return await StartOnceAsync(options, machines, platform, runtime, log, cancellationToken);
         }
         catch (CorruptStorageException damage)
         {
             if (options.MachineGroups > 1)
                 throw new DamagedMember(options, platform, damage).RefusalOfSeveralGroups();
             await MemberRepair.RunAsync(options, platform, damage, log);
-            return await StartOnceAsync(options, machines, platform, log, cancellationToken);
+            return await StartOnceAsync(options, machines, platform, runtime, log, cancellationToken);
         }
     }
 
@@ -75,17 +79,19 @@ internal sealed class MachineNode<TResult> : IMemberNode
         await HandOverAsync();
         foreach (var answered in _replicas.ConvertAll(replica => replica.WaitForCallersAsync()))
             await answered;
+        if (_runtime is not null)
+            await _runtime.SaveAtStopAsync(Node, _replicas);
         _replicas.ForEach(replica => replica.Dispose());
         await Node.Files.RecordStopAsync(Node.Health.LongestWait);
         Node.Dispose();
     }
 
     private static async Task<MachineNode<TResult>> StartOnceAsync(
-        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform, ILogger log,
-        CancellationToken cancellationToken)
+        StoreNodeOptions options, GroupMachines<TResult> machines, NodePlatform platform, RuntimeGuard? runtime,
+        ILogger log, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
-        var node = new MachineNode<TResult>(options.Server, platform);
+        var node = new MachineNode<TResult>(options.Server, platform, runtime);
         using var cancellation = cancellationToken.Register(node.Node.Dispose);
         try
         {
@@ -128,24 +134,29 @@ internal sealed class MachineNode<TResult> : IMemberNode
     /// <summary>Group 0 comes first, because its guards keep other clusters away from all groups.</summary>
     private async Task StartGroupsAsync(StoreNodeOptions options, GroupMachines<TResult> machines, ILogger log)
     {
-        var settings = Options.Replica with
-        {
-            RequireOwnData = data => DataKind.RequireNoStoreAsync(options.Directory, data),
-        };
         for (var number = 0; number < options.MachineGroups; number++)
         {
             var group = new GroupId(number);
+            var settings = Options.Replica with
+            {
+                RequireOwnData = async data =>
+                {
+                    await DataKind.RequireNoStoreAsync(options.Directory, data);
+                    if (_runtime is not null)
+                        await _runtime.RecordAsync(group, data);
+                },
+            };
             var machine = machines.Create(group, Node.Platform);
             var replica = await Node.StartOwnedGroupAsync(
                 group, settings, machine, machines.Observer?.Invoke(group), createOwner: null);
             machines.Started?.Invoke(group, replica);
             _replicas.Add(replica);
             replica.Failed += options.Failed;
-            var channels = new MemberChannels(Node, group);
+            var channels = Node.ChannelsOf(group);
             replica.Notices.Changed += channels.ForgetFormerMembers;
             _ = new ApplyLagMonitor(replica, channels, Node.Time, static () => false, TimeoutsOfStuckCall);
             if (group == GroupId.First)
-                MemberStart.Guard(Node, replica, options, log);
+                _gate.Open(Node, replica, options, log);
         }
 
         if (options.Plan is { } plan)

@@ -10,7 +10,8 @@ namespace RaftKv.Startup;
 
 /// <summary>The store of a node, as <c>serve</c> starts and stops it. Use it on the node's loop only.</summary>
 internal sealed partial class StoreNode(
-    KvServer server, ShardHost? shards, KvServerOptions settings, MemberPublisher? publisher) : IMemberNode
+    KvServer server, ShardHost? shards, KvServerOptions settings, MemberPublisher? publisher, RuntimeGuard? runtime)
+    : IMemberNode
 {
     /// <summary>The server of the first group. In a store with shards, that is the controller.</summary>
     public KvServer Server { get; } = server;
@@ -33,6 +34,7 @@ internal sealed partial class StoreNode(
     public static async Task<StoreNode> StartAsync(StoreNodeOptions options, NodePlatform platform)
     {
         var log = platform.Logging.CreateLogger("RaftKv.Node");
+        var runtime = await RuntimeGuard.OpenAsync(options, platform.Disk, log);
         if (options.Server.Storage is { History: { } history, SegmentBytes: var segmentBytes })
         {
             var kept = new KeptHistory(platform.Disk, platform.FreeDiskBytes, history, segmentBytes, log);
@@ -56,16 +58,21 @@ internal sealed partial class StoreNode(
         var plan = options.Plan;
         var ofServer = options.Server with { NodesReturn = shards > 0 };
         if (shards > 0)
-            ofServer = ofServer with { Replica = LogShare.Fit(ofServer.Replica, store.Memory, shards) };
-        var server = await StartServerAsync(options with { Server = ofServer }, platform, log);
+        {
+            var replica = LogShare.Fit(ofServer.Replica, store.Memory, shards);
+            ofServer = ofServer with { Replica = replica, Advice = MemberAdvice.ForShards };
+        }
+
+        var gate = new JoinGate();
+        var server = await StartServerAsync(options with { Server = ofServer }, platform, gate, runtime, log);
         server.Replica.Failed += options.Failed;
-        MemberStart.Guard(server.Node, server.Replica, options, log);
+        gate.Open(server.Node, server.Replica, options, log);
         server.Node.Health.HasEtcdFlags = options.Plan is { IsOfClass: false };
         server.Node.HasEtcdApi = options.HasEtcdPort || server.Node.Health.HasEtcdFlags;
         options.Started?.Invoke(server);
         return new StoreNode(
             server, shards > 0 ? await StartShardsAsync(server, shards, options) : null, options.Server,
-            plan is not null ? new(server.Node, server.Replica, options.Server, plan, log) : null);
+            plan is not null ? new(server.Node, server.Replica, options.Server, plan, log) : null, runtime);
     }
 
     public async Task StopAsync()
@@ -73,7 +80,8 @@ internal sealed partial class StoreNode(
         Publisher?.Dispose();
         if (Shards is not null)
             await Shards.StopAsync();
-        await Server.StopAsync();
+        await Server.StopAfterAsync(
+            () => runtime?.SaveAtStopAsync(Server.Node, [Server.Replica]) ?? Task.CompletedTask);
     }
 
     private static async Task<ShardHost> StartShardsAsync(KvServer controller, int shards, StoreNodeOptions options)
@@ -92,11 +100,17 @@ internal sealed partial class StoreNode(
     }
 
     /// <summary>Starts the server. If its data is damaged, the other members give it new data first.</summary>
-    private static async Task<KvServer> StartServerAsync(StoreNodeOptions options, NodePlatform platform, ILogger log)
+    private static async Task<KvServer> StartServerAsync(
+        StoreNodeOptions options, NodePlatform platform, JoinGate gate, RuntimeGuard? runtime, ILogger log)
     {
         var replica = options.Server.Replica with
         {
-            RequireOwnData = data => DataKind.RequireStoreAsync(options.Directory, data),
+            RequireOwnData = async data =>
+            {
+                await DataKind.RequireStoreAsync(options.Directory, data);
+                if (runtime is not null)
+                    await runtime.RecordAsync(GroupId.First, data);
+            },
         };
         try
         {
@@ -112,8 +126,8 @@ internal sealed partial class StoreNode(
             return await StartOnceAsync();
         }
 
-        Task<KvServer> StartOnceAsync() => KvServer.StartAsync(
-            options.Server with { Replica = replica }, platform,
+        Task<KvServer> StartOnceAsync() => KvServer.StartGuardedAsync(
+            options.Server with { Replica = replica }, platform, gate.MayJoin,
             options.Observer is { } observer ? machine => observer(GroupId.First, machine) : null);
     }
 

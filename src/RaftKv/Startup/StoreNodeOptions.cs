@@ -21,6 +21,9 @@ internal sealed record StoreNodeOptions(KvServerOptions Server, string Directory
     /// <summary>Whether the node runs in the host of a user's program, so that advice names its settings.</summary>
     public bool IsHosted { get; init; }
 
+    /// <summary>The .NET of a user's class or state machine; <see langword="null"/> for a plain store.</summary>
+    public RuntimeOptions? Runtime { get; init; }
+
     /// <summary>The members that the options name.</summary>
     public IReadOnlyList<Member> Members { get; init; } = [];
 
@@ -42,8 +45,8 @@ internal sealed record StoreNodeOptions(KvServerOptions Server, string Directory
     public Action<KvServer>? Started { get; init; }
 
     /// <summary>The settings and commands that a message about lost or damaged data names.</summary>
-    public MemberAdvice Advice => IsHosted || Server.KeyValue.Class is not null
-        ? MemberAdvice.ForClass
+    public MemberAdvice Advice => Shards > 0 ? MemberAdvice.ForShards
+        : IsHosted || Server.KeyValue.Class is not null ? MemberAdvice.ForClass
         : Plan?.Advice ?? MemberAdvice.ForServe;
 
     /// <summary>Writes the first configuration of all groups of a node without shards.</summary>

@@ -66,7 +66,7 @@ internal static class NewStorage
     private static bool IsWrittenAfterLog(string name) => name is IncarnationFile.Name or StopFile.Name;
 
     private static bool DescribesData(string name) =>
-        name is LayoutFile.Name or FingerprintFile.Name || SuspectFile.GroupOf(name) is not null;
+        name is LayoutFile.Name or FingerprintFile.Name or RuntimeFile.Name || SuspectFile.GroupOf(name) is not null;
 
     private static async Task TakeBackAsync(IDisk disk)
     {

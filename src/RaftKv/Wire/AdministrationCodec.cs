@@ -17,42 +17,14 @@ internal static class AdministrationCodec
     public static ReadOnlySpan<byte> Write(
         FrameWriter frames, ulong correlation, AdministrationRequest request, GroupId group = default)
     {
-        var message = new Protocol.Administration();
-        if (request is TransferRequest transfer)
+        Protocol.Administration message = request switch
         {
-            message.Transfer = new Protocol.TransferLeadership { Successor = transfer.Successor.Value };
-        }
-        else if (request is MembershipRequest membership)
-        {
-            message.Membership = new Protocol.Membership
-            {
-                WhenSettled = membership.WhenSettled,
-                Force = membership.Force,
-            };
-            foreach (var change in membership.Changes)
-                message.Membership.Changes.Add(new Protocol.MemberChange
-                {
-                    Kind = (Protocol.MemberChange.Types.Kind)change.Kind,
-                    Id = change.Id.Value,
-                    Address = change.Address,
-                    Note = change.Note ?? "",
-                });
-        }
-        else if (request is StatusRequest status)
-        {
-            message.Status = new Protocol.Status { WaitMs = int.CreateSaturating(status.Wait.TotalMilliseconds) };
-        }
-        else if (request is SnapshotRequest read)
-        {
-            message.ReadSnapshot = new Protocol.ReadSnapshot
-            {
-                SnapshotIndex = read.Snapshot.Index.Value,
-                SnapshotTerm = read.Snapshot.Term.Value,
-                Offset = read.Offset,
-                IsBackup = read.IsBackup,
-            };
-        }
-
+            TransferRequest transfer => new() { Transfer = new() { Successor = transfer.Successor.Value } },
+            MembershipRequest membership => new() { Membership = ToProtocol(membership) },
+            StatusRequest status =>
+                new() { Status = new() { WaitMs = int.CreateSaturating(status.Wait.TotalMilliseconds) } },
+            SnapshotRequest read => new() { ReadSnapshot = ToProtocol(read) },
+        };
         return Body.Write(
             frames, FrameKind.Request, correlation, message, new Route(ServiceId.Administration, group));
     }
@@ -95,12 +67,35 @@ internal static class AdministrationCodec
         return request is not null;
     }
 
+    private static Protocol.Membership ToProtocol(MembershipRequest membership) => new()
+    {
+        WhenSettled = membership.WhenSettled,
+        Force = membership.Force,
+        Changes =
+        {
+            membership.Changes.Select(change => new Protocol.MemberChange
+            {
+                Kind = (Protocol.MemberChange.Types.Kind)change.Kind,
+                Id = change.Id.Value,
+                Address = change.Address,
+                Note = change.Note ?? "",
+            }),
+        },
+    };
+
+    private static Protocol.ReadSnapshot ToProtocol(SnapshotRequest read) => new()
+    {
+        SnapshotIndex = read.Snapshot.Index.Value,
+        SnapshotTerm = read.Snapshot.Term.Value,
+        Offset = read.Offset,
+        IsBackup = read.IsBackup,
+    };
+
     private static (AdministrationRequest? Request, string? Error) Read(Protocol.Membership membership)
     {
         foreach (var change in membership.Changes)
         {
-            if (change.Id <= 0 || (MemberChangeKind)change.Kind is < MemberChangeKind.AddLearner
-                or > MemberChange.Annotate)
+            if (change.Id <= 0 || !Enum.IsDefined((MemberChangeKind)change.Kind))
                 return (null, $"the change of member {change.Id} has the unknown kind {(int)change.Kind}");
             if (AddressText.Problem(change.Address) is { } problem)
                 return (null, $"member {change.Id} {problem}");

@@ -5,7 +5,7 @@ namespace RaftKv.Wire;
 
 /// <summary>A message between two replicas of a user's state machine, about one command.</summary>
 /// <param name="Term">The term of the leader that gets or sends the message.</param>
-internal abstract record CommandMessage(Term Term)
+internal closed record CommandMessage(Term Term)
 {
     private const int LongestReason = 300;
 
@@ -22,7 +22,6 @@ internal abstract record CommandMessage(Term Term)
                 term, placement.Number, (ProposalStatus)placement.Status, new LogIndex(placement.Index),
                 placement.Reason.Length > 0 ? AsOneLine(placement.Reason) : null),
             { Unreadable: { } report } => new DroppedEntry(term, new LogIndex(report.Index), AsOneLine(report.Reason)),
-            { Suspect: { } warning } => new SuspectSnapshot(term, new(warning.Snapshot), new(warning.Index)),
             _ => null,
         };
     }
@@ -76,13 +75,4 @@ internal sealed record DroppedEntry(Term Term, LogIndex Index, string Reason) : 
 
     protected override Protocol.CommandMessage ToProtocol() =>
         new() { Unreadable = new() { Index = Index.Value, Reason = Reason } };
-}
-
-/// <summary>A leader of release 0.12.0 warns that its snapshot contains an entry that its build has refused.</summary>
-internal sealed record SuspectSnapshot(Term Term, LogIndex Snapshot, LogIndex Entry) : CommandMessage(Term)
-{
-    public override string ToString() => $"the snapshot at {Snapshot} is suspect because of entry {Entry}";
-
-    protected override Protocol.CommandMessage ToProtocol() =>
-        new() { Suspect = new() { Snapshot = Snapshot.Value, Index = Entry.Value } };
 }

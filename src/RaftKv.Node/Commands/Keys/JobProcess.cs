@@ -1,12 +1,14 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
 
 namespace RaftKv.Node.Commands;
 
 /// <summary>A process of the job of <c>client lock</c>. It need not be a child of this process.</summary>
 /// <param name="Id">The process id.</param>
 /// <param name="Started">Tells the process from a later one with the same id, on Linux.</param>
-internal sealed partial record JobProcess(int Id, string Started)
+internal sealed record JobProcess(int Id, string Started)
 {
     // The fields of /proc/ID/stat, counted from the one after the name. See proc_pid_stat(5).
     private const int StateField = 0;
@@ -69,8 +71,19 @@ internal sealed partial record JobProcess(int Id, string Started)
     /// <summary>Sends a signal. Windows has none, and tells all processes of a console itself.</summary>
     public void Signal(int number)
     {
-        if (!OperatingSystem.IsWindows() && IsRunning)
-            _ = SendSignal(Id, number);
+        if (OperatingSystem.IsWindows() || !IsRunning)
+            return;
+        try
+        {
+            if (!SafeProcessHandle.TryOpen(Id, out var process))
+                return;
+            using (process)
+                process.Signal((PosixSignal)number);
+        }
+        catch (Exception failure) when (failure is Win32Exception or UnauthorizedAccessException)
+        {
+            // It belongs to another user.
+        }
     }
 
     private static IEnumerable<int> AllIds() => Directory.EnumerateDirectories("/proc")
@@ -97,7 +110,4 @@ internal sealed partial record JobProcess(int Id, string Started)
             return "";
         }
     }
-
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int SendSignal(int process, int signal);
 }

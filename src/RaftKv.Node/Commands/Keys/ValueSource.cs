@@ -1,5 +1,8 @@
+using System.Buffers;
 using System.CommandLine;
+using System.IO.Pipelines;
 using System.Text;
+using RaftKv.KeyValue;
 using RaftKv.Node.Startup;
 
 namespace RaftKv.Node.Commands;
@@ -33,20 +36,21 @@ internal sealed class ValueSource
     }
 
     /// <summary>Reads the value.</summary>
-    /// <exception cref="UsageException">The file does not exist.</exception>
+    /// <exception cref="UsageException">The file does not exist, or exceeds every limit of a value.</exception>
     /// <exception cref="IOException">The file cannot be read.</exception>
     public async Task<byte[]> ReadAsync(ParseResult parsed, CancellationToken cancellationToken)
     {
         var file = parsed.GetValue(_file);
         if (file is null)
             return Encoding.UTF8.GetBytes(parsed.GetValue(_text)!);
-        if (file != "-")
-            return File.Exists(file)
-                ? await File.ReadAllBytesAsync(file, cancellationToken)
-                : throw new UsageException($"--value-file {file}: there is no such file.");
-        await using var input = Console.OpenStandardInput();
-        using var value = new MemoryStream();
-        await input.CopyToAsync(value, cancellationToken);
-        return value.ToArray();
+        if (file != "-" && !File.Exists(file))
+            throw new UsageException($"--value-file {file}: there is no such file.");
+        await using var input = file == "-" ? Console.OpenStandardInput() : File.OpenRead(file);
+        var reader = PipeReader.Create(input, new StreamPipeReaderOptions(leaveOpen: true));
+        var read = await reader.ReadAtLeastAsync(KvLimits.HighestValueBytes + 1, cancellationToken);
+        var value = read.Buffer.Length <= KvLimits.HighestValueBytes ? read.Buffer.ToArray() : null;
+        await reader.CompleteAsync();
+        return value ?? throw new UsageException(
+            $"--value-file {file} has more than {KvLimits.HighestValueBytes >> 20} MiB, which no store takes.");
     }
 }

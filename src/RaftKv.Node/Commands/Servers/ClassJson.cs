@@ -86,6 +86,7 @@ internal sealed class ClassJson : IDisposable
 
     private void Write(ClassState hosted, LogIndex index, ReadOnlyMemory<byte> snapshot)
     {
+        var keys = hosted.HasVersion ? IdempotencyKeys.Skip(ref snapshot).Count : 0;
         var timers = hosted.HasVersion ? ClassTimers.Take(ref snapshot) : new ClassTimers();
         _json.WriteStartObject();
         _json.WriteString("class", hosted.Name);
@@ -93,6 +94,8 @@ internal sealed class ClassJson : IDisposable
         _json.WriteNumber("commands", hosted.Commands);
         _json.WriteNumber("entry", index.Value);
         _json.WriteString("time", hosted.TimeMs > 0 ? TextOf(ClassStamp.TimeOf(hosted.TimeMs)) : null);
+        if (keys > 0)
+            _json.WriteNumber("idempotencyKeys", keys);
         _json.WritePropertyName("state");
         WriteValue(snapshot.Span);
         _json.WriteStartArray("timers");

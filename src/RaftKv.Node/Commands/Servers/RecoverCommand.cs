@@ -81,8 +81,6 @@ internal static class RecoverCommand
             }
 
             await output.WriteLineAsync($"{Environment.NewLine}{advice}");
-            if (agrees && parsed.GetValue(bump) is null)
-                await output.WriteLineAsync(SnapshotCommand.NoWayBack);
             return ExitCode.Good;
 
             async Task ReviewCopiesAsync(StoreRecovery found)

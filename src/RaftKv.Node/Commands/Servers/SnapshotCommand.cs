@@ -9,7 +9,6 @@ using RaftKv.Maintenance;
 using RaftKv.Node.Startup;
 using RaftKv.Server;
 using RaftKv.Terminals;
-using RaftKv.Wire;
 
 namespace RaftKv.Node.Commands;
 
@@ -38,11 +37,6 @@ internal static class SnapshotCommand
         HelpName = "N",
         CustomParser = given => NumberOption.Parser("--bump-revision", 0, StoreBackup.MaxRevisionBump)(given),
     };
-
-    /// <summary>The warning of a restore or a recovery that moves the revision to the clock.</summary>
-    public static string NoWayBack =>
-        $"The first leader moves the revision to its clock. RaftKv {ProtocolVersions.OldestRelease} cannot run this "
-        + "cluster.";
 
     private static AdministrationCommand CreateSave(ClientOptions options)
     {
@@ -175,8 +169,6 @@ internal static class SnapshotCommand
             if (disablesAuth)
                 await output.WriteLineAsync(
                     "Authentication is off: every client may do everything until `auth enable`.");
-            if (by is null && !parsed.GetValue(ofMachine))
-                await output.WriteLineAsync(NoWayBack);
             await output.WriteLineAsync(DescribeNewCluster(options, founders));
             JsonOutput.Print(parsed, new()
             {

@@ -80,8 +80,14 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
     {
         if (value.Items is { } items && items.TrueForAll(item => item is { Items: null, Entries: null }))
             return string.Join(',', items.Select(item => item.Text));
+        // A list may go on after a comma. Any other error about such a value would quote the next line.
+        if (value is { RunsOn: true, Text: { } text } && RunOn().IsMatch(text))
+            throw new UsageException($"{origin} goes on in the next line. Correct the indentation, or use quotes.");
         return value.Text ?? throw new UsageException($"{origin} must be a value or a list of values.");
     }
+
+    [GeneratedRegex(@"[^,\s]\s+[^,\s]")]
+    private static partial Regex RunOn();
 
     /// <summary>The names of TLS, of authentication and of directories.</summary>
     [GeneratedRegex("tls|ssl|cert|crl|cipher|secur|auth|passw|dir|(key|ca).?file", RegexOptions.IgnoreCase)]
@@ -104,7 +110,7 @@ internal sealed partial class EtcdConfigFile(string file, Action<EtcdFlag, strin
         var text = "";
         try
         {
-            text = File.ReadAllText(file);
+            text = SettingsText.Read(file);
             return new YamlTree(text, key => warn($"{Origin(key.Value, key.Start.Line)} replaces an earlier line."))
                 .Read();
         }

@@ -13,6 +13,9 @@ internal sealed record YamlValue(long Line)
 
     public OrderedDictionary<string, YamlValue>? Entries { get; init; }
 
+    /// <summary>Whether it goes on in the next line without quotes, as after a wrong indentation.</summary>
+    public bool RunsOn { get; init; }
+
     /// <summary>Whether other places can refer to it.</summary>
     public bool HasAnchor { get; init; }
 
@@ -59,6 +62,7 @@ internal sealed class YamlTree(string text, Action<Scalar> repeated)
             Text = start is Scalar scalar && !IsNull(scalar) ? scalar.Value : null,
             Items = start is SequenceStart ? ReadItems(depth + 1) : null,
             Entries = start is MappingStart ? ReadEntries(depth + 1) : null,
+            RunsOn = start is Scalar { Style: ScalarStyle.Plain } && start.End.Line > start.Start.Line,
             HasAnchor = !start.Anchor.IsEmpty,
         };
         if (value.HasAnchor)
@@ -80,7 +84,8 @@ internal sealed class YamlTree(string text, Action<Scalar> repeated)
         HashSet<string> written = [];
         while (!_parser.TryConsume<MappingEnd>(out _))
         {
-            var key = _parser.Consume<Scalar>();
+            if (!_parser.TryConsume<Scalar>(out var key))
+                throw Invalid(_parser.Current!, "a name must be a plain word; put a value with braces in quotes");
             var value = ReadValue(depth);
             if (key is { Value: "<<", Style: ScalarStyle.Plain })
             {

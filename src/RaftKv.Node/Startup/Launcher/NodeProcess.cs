@@ -8,7 +8,7 @@ namespace RaftKv.Node.Startup;
 /// A node in its own process, started as <c>serve</c> of this program. This process holds the node's standard input
 /// open. The node stops when that ends, so it never outlives its launcher.
 /// </summary>
-internal sealed partial class NodeProcess : IDisposable
+internal sealed class NodeProcess : IDisposable
 {
     private readonly Process _process;
     private bool _isPaused;
@@ -80,14 +80,13 @@ internal sealed partial class NodeProcess : IDisposable
     public async Task<string> WaitAsync()
     {
         await _process.WaitForExitAsync();
-        // .NET follows the convention of shells: 128 plus the number of the signal.
-        return _process.ExitCode switch
+        return _process.WaitForExitStatus() switch
         {
             // Process.Kill gives this code on Windows.
-            -1 => "was killed",
-            128 + 9 => "was killed (SIGKILL)",
-            > 128 and < 128 + 65 and var code => $"was ended by signal {code - 128}",
-            var code => $"ended with exit code {code}",
+            { ExitCode: -1 } => "was killed",
+            { Signal: not null, ExitCode: 128 + 9 } => "was killed (SIGKILL)",
+            { Signal: { } signal } => $"was ended by signal {signal}",
+            var status => $"ended with exit code {status.ExitCode}",
         };
     }
 
@@ -102,8 +101,9 @@ internal sealed partial class NodeProcess : IDisposable
     /// <summary>Freezes the process with SIGSTOP, or lets it go on with SIGCONT. Windows has neither.</summary>
     public void SetPaused(bool isPaused)
     {
-        var (stop, resume) = OperatingSystem.IsLinux() ? (19, 18) : (17, 19);
-        if (!HasEnded && SendSignal(Id, isPaused ? stop : resume) == 0)
+        // .NET has no name for SIGSTOP.
+        var stop = (PosixSignal)(OperatingSystem.IsLinux() ? 19 : 17);
+        if (!OperatingSystem.IsWindows() && _process.Signal(isPaused ? stop : PosixSignal.SIGCONT))
             _isPaused = isPaused;
     }
 
@@ -125,7 +125,4 @@ internal sealed partial class NodeProcess : IDisposable
 
         _process.Dispose();
     }
-
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int SendSignal(int process, int signal);
 }

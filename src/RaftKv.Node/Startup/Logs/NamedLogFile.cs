@@ -62,19 +62,6 @@ internal sealed class NamedLogFile : ILogEventSink, IDisposable
         }
     }
 
-    /// <summary>Writes a line for a caller that is not Serilog, and reports a failure as Serilog would.</summary>
-    public void TryEmit(LogEvent logEvent)
-    {
-        try
-        {
-            Emit(logEvent);
-        }
-        catch (Exception failure) when (IsFileError(failure))
-        {
-            SelfLog.WriteLine("Cannot write to {0}: {1}", _path, failure.Message);
-        }
-    }
-
     /// <inheritdoc/>
     public void Dispose()
     {

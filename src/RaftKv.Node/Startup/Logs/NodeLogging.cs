@@ -20,6 +20,9 @@ internal static class NodeLogging
     private const string FileLine =
         "{Timestamp:yyyy-MM-dd HH:mm:ss.fff zzz} {Level:u3} {SourceContext}: {Message:lj}{NewLine}{Exception}";
 
+    /// <summary>Far less than an election timeout, and far more than a write to the system's cache takes.</summary>
+    private static readonly TimeSpan _patienceForFiles = TimeSpan.FromMilliseconds(40);
+
     private static readonly string[] _consoles =
     [
         "default", "stdout", "stderr", "systemd/journal", "/dev/stdout", "/dev/stderr", "/dev/fd/1", "/dev/fd/2",
@@ -44,14 +47,15 @@ internal static class NodeLogging
             ? new JsonLogFormatter()
             : new MessageTemplateTextFormatter(FileLine, CultureInfo.InvariantCulture);
         var maxBytes = (long)options.LogFileMegabytes << 20;
-        foreach (var file in outputs.Except([.. _consoles, "/dev/null"]))
-            configuration.WriteTo.Sink(OpenOutput(file, createsFolders, formatter, maxBytes, options.LogFilesKept));
+        foreach (var name in outputs.Except([.. _consoles, "/dev/null"]))
+            configuration.WriteTo.Sink(OpenOutput(name, createsFolders, formatter, maxBytes, options.LogFilesKept));
 
         if (options.LogDirectory.Length > 0)
         {
             RequireWritable(options.LogDirectory, $"node{options.Id}.probe");
             var path = Path.Combine(options.LogDirectory, $"node{options.Id}-.log");
-            configuration.WriteTo.Sink(new LogFile(path, formatter, maxBytes, options.LogFilesKept));
+            var file = new LogFile(path, formatter, maxBytes, options.LogFilesKept);
+            configuration.WriteTo.Sink(Queued(file, _patienceForFiles));
         }
 
         var console = OpenConsole(options.LogFormat);
@@ -64,19 +68,22 @@ internal static class NodeLogging
     }
 
     /// <summary>The console also reports each line that Serilog cannot write to a file.</summary>
-    private static ConsoleQueue OpenConsole(LogFormat format)
+    private static LogQueue OpenConsole(LogFormat format)
     {
         var output = new LoggerConfiguration().MinimumLevel.Verbose();
         if (format == LogFormat.Json)
             output.WriteTo.Console(new JsonLogFormatter());
         else
             output.WriteTo.Console(outputTemplate: ConsoleLine, formatProvider: CultureInfo.InvariantCulture);
-        var console = new ConsoleQueue(output.CreateLogger().Write);
+        var console = new LogQueue("The console", output.CreateLogger());
         SelfLog.Enable(problem => console.Warn(problem.Split('\n')[0]));
         return console;
     }
 
-    private static ILogEventSink OpenOutput(
+    private static LogQueue Queued(ILogEventSink file, TimeSpan patience) => new(
+        "The log file", new LoggerConfiguration().MinimumLevel.Verbose().WriteTo.Sink(file).CreateLogger(), patience);
+
+    private static LogQueue OpenOutput(
         string file, bool createsFolder, ITextFormatter formatter, long maxBytes, int filesKept)
     {
         try
@@ -85,7 +92,7 @@ internal static class NodeLogging
             if (createsFolder)
                 PrivateFiles.CreateDirectory(Path.GetDirectoryName(path) ?? path);
             var log = new NamedLogFile(path, formatter, maxBytes, filesKept);
-            return log.IsPipe ? new ConsoleQueue(log.TryEmit) : log;
+            return Queued(log, log.IsPipe ? TimeSpan.Zero : _patienceForFiles);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

@@ -68,11 +68,21 @@ internal static partial class EndpointsFile
         return !stream.CanSeek || stream.Length == 0;
     }
 
-    private static bool HasOnlyNodes(string file) =>
-        ReadLines(file).Any() && ReadLines(file).All(line => NodeLine().IsMatch(line.Text));
+    private static bool HasOnlyNodes(string file)
+    {
+        try
+        {
+            return ReadLines(file).ToList() is [_, ..] lines && lines.TrueForAll(line => NodeLine().IsMatch(line.Text));
+        }
+        catch (FormatException)
+        {
+            return false;
+        }
+    }
 
     /// <summary>Reads the lines that have more than a comment.</summary>
-    private static IEnumerable<Line> ReadLines(string file) => File.ReadLines(file)
+    private static IEnumerable<Line> ReadLines(string file) => SettingsText.Read(file)
+        .Split(["\r\n", "\r", "\n"], StringSplitOptions.None)
         .Select((text, index) => new Line(index + 1, text.Split('#')[0].Trim())).Where(line => line.Text.Length > 0);
 
     private static NodeSetting Parse(Line line)

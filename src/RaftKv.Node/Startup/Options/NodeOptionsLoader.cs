@@ -111,16 +111,9 @@ internal static class NodeOptionsLoader
             : SettingValue.ProblemOf(option, setting.Entry, setting.Value);
         if (problem is not null)
             return $"{option.Name} {problem} ({setting.Origin}).";
-        try
-        {
-            if (setting.Value is { } value)
-                new ConfigurationBuilder().AddInMemoryCollection([new(setting.Key, value)]).Build().Bind(options);
-            return null;
-        }
-        catch (InvalidOperationException mismatch)
-        {
-            return $"{option.Name}: {mismatch.Message.TrimEnd('.')} ({setting.Origin}).";
-        }
+        if (setting.Value is { } value)
+            new ConfigurationBuilder().AddInMemoryCollection([new(setting.Key, value)]).Build().Bind(options);
+        return null;
     }
 
     private static List<string> Problems(NodeOptions options, Func<string, string> originOf)

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Json;
 using Microsoft.Extensions.Configuration;
 
@@ -19,16 +20,20 @@ internal static class SettingsFile
                 Directory.Exists(file) ? $"{name} is a directory." : $"{name}: there is no such file.");
         try
         {
-            // AddJsonFile does not find a file whose name begins with a dot.
-            return new ConfigurationBuilder().AddJsonStream(File.OpenRead(file)).Build().AsEnumerable()
+            var text = SettingsText.Read(file);
+            if (string.IsNullOrWhiteSpace(text))
+                throw new UsageException($"{name}: the file is empty.");
+            using var json = new MemoryStream(Encoding.UTF8.GetBytes(text));
+            return new ConfigurationBuilder().AddJsonStream(json).Build().AsEnumerable()
                 .OrderBy(each => each.Key, ConfigurationKeyComparer.Instance)
                 .Select(each => new Setting(each.Key, each.Value, origin));
         }
         catch (JsonException malformed)
         {
-            // The parser counts lines from 0.
+            // The parser counts from 0. Its own message can quote the rest of the file, with its passwords.
             throw new UsageException(
-                $"{name}: line {malformed.LineNumber + 1}: {malformed.Message.Split(" LineNumber:")[0]}");
+                $"{name}: line {malformed.LineNumber + 1}: not valid JSON at byte {malformed.BytePositionInLine + 1}. "
+                + "Look for a missing quote, comma or bracket, and write each backslash twice.");
         }
         catch (Exception exception) when (exception
             is IOException or UnauthorizedAccessException or FormatException or InvalidOperationException)

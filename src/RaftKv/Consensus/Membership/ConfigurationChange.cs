@@ -107,7 +107,7 @@ internal static class ConfigurationChange
             case (MemberChangeKind.Move, _):
                 members[id] = member with { Address = address };
                 return null;
-            case (MemberChange.Annotate, _):
+            case (MemberChangeKind.Annotate, _):
                 return null;
             default:
                 return $"{id.Name} is already a {(member.VotesInNew ? "voter" : "learner")}";

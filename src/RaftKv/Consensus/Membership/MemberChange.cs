@@ -1,3 +1,5 @@
+using System.ComponentModel;
+
 namespace RaftKv.Consensus;
 
 /// <summary>The kinds of changes.</summary>
@@ -17,6 +19,10 @@ public enum MemberChangeKind : byte
 
     /// <summary>Changes the address of a member.</summary>
     Move,
+
+    /// <summary>Changes only what the cluster has noted about a member. Programs cannot use it.</summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
+    Annotate,
 }
 
 /// <summary>The change of one member.</summary>
@@ -27,9 +33,6 @@ public enum MemberChangeKind : byte
 /// </param>
 public readonly record struct MemberChange(MemberChangeKind Kind, NodeId Id, string Address = "")
 {
-    /// <summary>The kind that changes only the <see cref="Note"/>. It follows the public kinds.</summary>
-    internal const MemberChangeKind Annotate = (MemberChangeKind)6;
-
     /// <summary>The member's new <see cref="Member.Note"/>; <see langword="null"/>: it stays.</summary>
     internal string? Note { get; init; }
 }

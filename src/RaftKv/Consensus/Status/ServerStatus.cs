@@ -108,7 +108,7 @@ public sealed record ServerStatus(
     /// <summary>The version of that class which is in force.</summary>
     internal int ClassVersion { get; init; }
 
-    /// <summary>The release that the server runs, such as 0.13.0.</summary>
+    /// <summary>The release that the server runs, such as 0.14.0.</summary>
     public string Release { get; init; } = "";
 
     /// <summary>The words of <see cref="Content"/>.</summary>

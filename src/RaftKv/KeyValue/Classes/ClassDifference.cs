@@ -33,8 +33,7 @@ internal sealed record ClassDifference(NodeId Leader, string Location, long Firs
             : (stored, null);
 
     /// <summary>
-    /// Adds this to the name of the class in a snapshot, so that neither a restart nor a transfer forgets it. Release
-    /// 0.12.0 reads that name only for its messages.
+    /// Adds this to the name of the class in a snapshot, so that neither a restart nor a transfer forgets it.
     /// </summary>
     public string AddTo(string name) =>
         string.Create(CultureInfo.InvariantCulture, $"{name}\n{Leader.Value}\n{FirstCall}\n{Location}");

@@ -21,8 +21,22 @@ internal sealed record ClassStamp(int Version, NodeId Leader, long FirstCall, IR
     /// <summary>The entry after which the leader has hashed the <see cref="Fields"/>; 0: none.</summary>
     public long SurveyIndex { get; init; }
 
-    /// <inheritdoc cref="StateSurvey.Fields"/>
+    /// <summary>
+    /// With a survey, the hashes of the fields' bytes, and then those of their values if the leader has them. Otherwise
+    /// the <see cref="Values"/>. Release 0.13.0 ignores all but the first.
+    /// </summary>
     public IReadOnlyList<ulong> Fields { get; init; } = [];
+
+    /// <summary>
+    /// The hash of each result's value if one has a <see cref="Spelling"/>, and then in any case the leader's
+    /// <see cref="ClassResults.Digest"/>. Without a version, the only result is that digest. Then these are the first
+    /// command since the last stamp, a hash of the values from there on, and whether one has a spelling.
+    /// </summary>
+    public IReadOnlyList<ulong> Values => SurveyIndex == 0 ? Fields : [];
+
+    /// <summary>The hashes of one of the <see cref="Results"/>, for a class with a version.</summary>
+    public ResultHash ResultAt(int position) =>
+        new(Results[position], Values.Count > Results.Count ? Values[position] : Results[position]);
 
     public static ClassStamp WithoutHashes(int version, NodeId leader) => new(version, leader, FirstCall: 1, []);
 
@@ -82,6 +96,9 @@ internal static class LeaderCalls
 
     /// <summary>Runs the timers that are due. It counts as one command.</summary>
     public static KvRequest Timers { get; } = new(KvOperation.Call, "$timers");
+
+    /// <summary>Drops <see cref="IdempotencyKeys"/> whose time is over. It counts as one command.</summary>
+    public static KvRequest Expire { get; } = new(KvOperation.Call, "$expire");
 
     /// <summary>
     /// Says that the hashes in the log are those of an outvoted leader. The value is the

@@ -5,7 +5,7 @@ namespace RaftKv.KeyValue;
 /// <summary>The hashes of the results that leaders have logged, for the commands that a replay will run.</summary>
 internal sealed class LoggedResults
 {
-    private readonly Dictionary<long, ulong> _byCommand = [];
+    private readonly Dictionary<long, ResultHash> _byCommand = [];
 
     /// <summary>The last command that a leader has applied according to its stamp. So it is committed.</summary>
     public long LastConfirmed { get; private set; }
@@ -19,13 +19,13 @@ internal sealed class LoggedResults
     public void Add(ClassStamp stamp)
     {
         LastConfirmed = Math.Max(LastConfirmed, stamp.FirstCall + stamp.Results.Count - 1);
-        foreach (var (position, hash) in stamp.Results.Index())
-            _byCommand.TryAdd(stamp.FirstCall + position, hash);
+        for (var position = 0; position < stamp.Results.Count; position++)
+            _byCommand.TryAdd(stamp.FirstCall + position, stamp.ResultAt(position));
     }
 
-    public ulong? Find(long command) => _byCommand.TryGetValue(command, out var hash) ? hash : null;
+    public ulong? Find(long command) => _byCommand.TryGetValue(command, out var hash) ? hash.Bytes : null;
 
-    public ulong? Take(long command) => _byCommand.Remove(command, out var hash) ? hash : null;
+    public ResultHash? Take(long command) => _byCommand.Remove(command, out var hash) ? hash : null;
 
     public static ClassStamp? StampOf(in LogEntry entry)
     {

@@ -14,6 +14,8 @@ internal sealed class OpaqueClass : IHostedClass, IHostedInstance
 
     public PendingTimer? NextTimer => null;
 
+    public long? NextKeyExpiryMs => null;
+
     public string? WhyUnknown(KvRequest request, HostedVersion version) => null;
 
     public IEnumerable<string> WarningsOf(HostedVersion version) => [];

@@ -19,9 +19,10 @@ internal sealed class StoredCalls(HostedVersion version)
     public static List<ReadOnlyMemory<byte>> ArgumentsOf(KvRequest call)
     {
         List<ReadOnlyMemory<byte>> arguments = [];
-        var reader = new SpanReader(call.Value.Span, "call");
+        var value = KeyedCalls.ArgumentsOf(call);
+        var reader = new SpanReader(value.Span, "call");
         while (reader.Remaining > 0)
-            arguments.Add(call.Value[reader.Bytes("argument")]);
+            arguments.Add(value[reader.Bytes("argument")]);
         return arguments;
     }
 
@@ -54,6 +55,8 @@ internal sealed class StoredCalls(HostedVersion version)
             return $"version {version.Number} begins";
         if (call.Key == LeaderCalls.Timers.Key)
             return "the due timers";
+        if (call.Key == LeaderCalls.Expire.Key)
+            return "the end of idempotency keys";
         return $"{call.Key}({string.Join(", ", ArgumentsOf(call).Select(argument => Describe(argument.Span)))})";
     }
 

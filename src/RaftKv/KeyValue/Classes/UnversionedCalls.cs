@@ -1,8 +1,8 @@
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// Carries the <see cref="LeaderCalls"/> of a class without a version. Release 0.12.0 stops at a stamp for such a
-/// class. So the call and its stamp are the key of a read, which changes nothing there.
+/// Carries the <see cref="LeaderCalls"/> of a class without a version. The log's format has no stamp for such a
+/// class. So the call and its stamp are the key of a read.
 /// </summary>
 internal static class UnversionedCalls
 {

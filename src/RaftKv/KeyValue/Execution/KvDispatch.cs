@@ -24,9 +24,9 @@ internal sealed class KvDispatch(KvStateMachine machine)
         _state.Sessions.Advance(command.TimeMs, command.IsOfVersion3);
         _state.Format.Record(command.Parts.Protocol);
         if (command.Operation == KvOperation.Call)
-            ApplyToClass(index, command.Parts.Class, command.Request);
+            ApplyToClass(index, command.Parts.Class, command.Request, command.Parts);
         else if (_state.Class.Code is not null && UnversionedCalls.Unwrap(command) is var (call, stamp))
-            ApplyToClass(index, stamp, call);
+            ApplyToClass(index, stamp, call, CommandParts.None);
         if (command.Request.IsReadOnly)
             return _execution.Run(command.Request, command.Limits);
         switch (command.Operation)
@@ -68,7 +68,7 @@ internal sealed class KvDispatch(KvStateMachine machine)
         // Remember rejections, too. Otherwise a late duplicate could be applied after the client was told that its
         // write was rejected.
         var refusal = _state.Alarms.RefusalOf(command.Request)
-            ?? (command.Parts.HasNoSpace ? KvRefusal.OutOfSpace : null)
+            ?? (command.Parts.HasNoSpace && KeyedCalls.KeyOf(command.Request) is null ? KvRefusal.OutOfSpace : null)
             ?? (command.Request.MayFind ? FindingProblem(session, command.Limits) : null);
         var limits = command.Parts.HidesOwnWrites ? command.Limits with { HidesOwnWrites = true } : command.Limits;
         var result = refusal is not null
@@ -83,10 +83,10 @@ internal sealed class KvDispatch(KvStateMachine machine)
     /// <summary>Applies the next slice of the command that has paused.</summary>
     public KvResult Resume(KvCommand command) => End(command, _execution.Resume());
 
-    private void ApplyToClass(LogIndex index, ClassStamp? stamp, KvRequest call)
+    private void ApplyToClass(LogIndex index, ClassStamp? stamp, KvRequest call, CommandParts parts)
     {
         // The sessions remember results of the state that was replaced, which differ from server to server.
-        if (_state.Class.Apply(index, stamp, call, _state.Format.ChecksTimers))
+        if (_state.Class.Apply(index, stamp, call, _state.Format.ChecksTimers, parts))
             _state.Sessions.CloseAll();
     }
 

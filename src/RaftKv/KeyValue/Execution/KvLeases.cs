@@ -63,6 +63,9 @@ internal sealed class KvLeases(WorkMeter work)
 
     public bool Contains(long id) => _byId.ContainsKey(id);
 
+    /// <summary>The TTL of a lease; <see langword="null"/> if there is none with that id.</summary>
+    public long? TtlMsOf(long id) => _byId.GetValueOrDefault(id)?.TtlMs;
+
     /// <summary>All leases as they are now, with the negative ids last.</summary>
     public IEnumerable<Terms> InUnsignedOrder()
     {

@@ -162,6 +162,14 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     /// <summary>The readers that refer to the state. A slow watcher must not keep a replaced one in memory.</summary>
     internal HashSet<KvEventReader> PausedEventReaders { get; } = [];
 
+    /// <summary>
+    /// Whether sound servers of a class may have other hashes now, because of a <see cref="Spelling"/>.
+    /// </summary>
+    internal bool HasSpelling =>
+        _state.Class.IsUsed && (_state.Class.Comparison.Results.HasOwnSpelling || _state.Sessions.HaveSpelling);
+
+    ulong IStateMachine<KvResult>.StateHash => HasSpelling ? 0 : StateHash;
+
     bool IAppliesInSlices<KvResult>.IsApplying => _applying is not null;
 
     /// <inheritdoc/>

@@ -25,9 +25,6 @@ internal sealed class HistoryBlock
     private MovableBytes? _movable;
     private SeparateValues? _separateValues;
 
-    // Whether a reader may hold the array of the records. Then no other block may get it.
-    private bool _wasRead;
-
     // The last record that was read alone, and the number of the scratch file's reads until which that is recent.
     private (int Slot, long RecentUntil) _lastMiss;
 
@@ -91,7 +88,6 @@ internal sealed class HistoryBlock
     /// </remarks>
     public ReadOnlyMemory<byte> Record(int slot)
     {
-        _wasRead = true;
         if (_movable is not { IsCold: true } cold || Count < FewRecords)
             return Record(slot, _movable?.Read() ?? _bytes);
         if (cold.Space.Memory.HasSpaceFor(cold.Length)
@@ -107,11 +103,7 @@ internal sealed class HistoryBlock
         bytes[_offsets[slot].._offsets[slot + 1]];
 
     /// <summary>Reads all records. If they are on the disk, they stay there.</summary>
-    public ArraySegment<byte> Peek()
-    {
-        _wasRead = true;
-        return _movable?.Peek() ?? _bytes;
-    }
+    public ArraySegment<byte> Peek() => _movable?.Peek() ?? _bytes;
 
     public ref HistoryLinks Links(int slot) => ref _links[slot];
 
@@ -179,16 +171,6 @@ internal sealed class HistoryBlock
         ResidentBefore = next.ResidentBefore - ResidentBytes;
     }
 
-    /// <summary>Frees the memory of a closed block's records, if the disk has plenty of space.</summary>
-    /// <returns>Their array, if nobody else has it; otherwise <see langword="null"/>.</returns>
-    public byte[]? MoveEarly()
-    {
-        if (_movable is not { IsCold: false } warm || !warm.Space.Memory.MayMoveEarly)
-            return null;
-        var bytes = warm.Peek().Array;
-        return warm.TryMoveToDisk() && !_wasRead ? bytes : null;
-    }
-
     /// <summary>Lets records be added again.</summary>
     public void Reopen()
     {
@@ -210,12 +192,8 @@ internal sealed class HistoryBlock
         _separateValues?.DropFrom(count);
     }
 
-    /// <summary>Allocates the bytes of an empty block, unless a spare array has the right length.</summary>
-    /// <remarks>
-    /// Dead blocks between young values make the garbage collector compact, which copies all these values.
-    /// </remarks>
-    public void Allocate(int capacity, byte[]? spare) =>
-        _bytes = spare?.Length == capacity ? spare : new byte[capacity];
+    /// <summary>Allocates the bytes of an empty block.</summary>
+    public void Allocate(int capacity) => _bytes = new byte[capacity];
 
     /// <summary>Keeps the old value of the last record outside the block.</summary>
     public void AddSeparateValue(MovableBytes value) => (_separateValues ??= new()).Add(Count - 1, value);

@@ -349,21 +349,15 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
             && (Last.Count == 0 || revision - Last.FirstRevision <= ushort.MaxValue))
             return Last;
         var capacity = Math.Min(Math.Max(2 * Last.Capacity, 256), sizes.HistoryBlockBytes);
-        var spare = CloseLast();
-        Last.Allocate(Math.Max(capacity, bytes), spare);
+        CloseLast();
+        Last.Allocate(Math.Max(capacity, bytes));
         return Last;
     }
 
-    /// <returns>The array that an older block has given up; <see langword="null"/> if none has.</returns>
-    private byte[]? CloseLast()
+    private void CloseLast()
     {
-        if (Last.Count == 0)
-            return null;
-        _blocks.Add(Last.Close(space));
-        // Watches and the pages of a list read the newest records. Few calls read the others.
-        return _blocks.Count - _dropped > sizes.WarmHistoryBlocks
-            ? _blocks[^(sizes.WarmHistoryBlocks + 1)].MoveEarly()
-            : null;
+        if (Last.Count > 0)
+            _blocks.Add(Last.Close(space));
     }
 
     private void DropBlock()

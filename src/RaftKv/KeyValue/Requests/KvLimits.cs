@@ -63,6 +63,9 @@ public sealed record KvLimits
     /// </summary>
     public int MaxPendingPerSession { get; init; } = 1024;
 
+    /// <summary>The highest <see cref="MaxValueBytes"/>.</summary>
+    internal const int HighestValueBytes = 64 * 1024 * 1024;
+
     /// <summary>The highest <see cref="MaxScanItems"/>. No server sends a longer page.</summary>
     internal const int HighestScanItems = 100_000;
 
@@ -111,7 +114,7 @@ public sealed record KvLimits
     public void Validate()
     {
         Require(MaxKeyBytes, 1, 64 * 1024, nameof(MaxKeyBytes));
-        Require(MaxValueBytes, 0, 64 * 1024 * 1024, nameof(MaxValueBytes));
+        Require(MaxValueBytes, 0, HighestValueBytes, nameof(MaxValueBytes));
         Require(MaxScanItems, 1, HighestScanItems, nameof(MaxScanItems));
         Require(MaxScanBytes, 1, 64 * 1024 * 1024, nameof(MaxScanBytes));
         Require(MaxTransactionOperations, 1, HighestTransactionOperations, nameof(MaxTransactionOperations));

@@ -77,6 +77,10 @@ internal sealed class ClientSessions
     /// <inheritdoc cref="ClientSession.FoundBytes"/>
     public long FoundBytes { get; private set; }
 
+    /// <summary>Whether a remembered result may have a <see cref="Spelling"/>.</summary>
+    public bool HaveSpelling => _groups.SelectMany(group => group.OldestFirst)
+        .Any(session => session.HasResults && session.Results.Any(first => Spelling.MayBeIn(first.Result)));
+
     /// <summary>The sessions' part of the state hash.</summary>
     public ulong Digest => HashMixer.Mix(_sessionsDigest + (_latest?.Digest ?? 0), (ulong)NowMs);
 

@@ -14,6 +14,9 @@ internal sealed record SessionCaller(ulong User, ulong Request, bool MayReadAll)
     /// <summary>Any member, and everybody on a network without TLS.</summary>
     public static SessionCaller Member { get; } = new(User: 1, Request: 0, MayReadAll: true);
 
+    /// <summary>The <see cref="User"/>; 0 for a <see cref="Member"/>, whose commands may also have no caller.</summary>
+    public ulong NamedUser => User == Member.User ? 0 : User;
+
     /// <summary>A client with a name, or without one, and its encoded request.</summary>
     public static SessionCaller Of(string? name, ReadOnlySpan<byte> request, bool mayReadAll)
     {

@@ -46,7 +46,7 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     {
         Work?.WriteDisk(bytes.Length);
         var extent = Allocate(OrderOf(bytes.Length));
-        Count(bytes.Length);
+        Bytes += bytes.Length;
         try
         {
             _file ??= memory.CreateFile();
@@ -74,7 +74,7 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 
     public void Free(int extent, int length)
     {
-        Count(-length);
+        Bytes -= length;
         var order = OrderOf(length);
         for (; order < largestOrder && _free[order].Remove(extent ^ (1 << order)); order++)
             extent &= ~(1 << order);
@@ -96,8 +96,6 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     /// <summary>Closes the file.</summary>
     public void Close()
     {
-        if (!IsClosed)
-            memory.ScratchBytes -= Bytes;
         IsClosed = true;
         memory.ReleaseClosed();
         _file?.Dispose();
@@ -107,13 +105,6 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     public override string ToString() => $"{_file}";
 
     private static int OrderOf(int length) => BitOperations.Log2((uint)(length - 1) >> UnitBits << 1 | 1);
-
-    private void Count(int bytes)
-    {
-        Bytes += bytes;
-        if (!IsClosed)
-            memory.ScratchBytes += bytes;
-    }
 
     /// <summary>The first free units from one on, in the part of the file that was ever written.</summary>
     private (int Start, int End)? FirstFree(int from)

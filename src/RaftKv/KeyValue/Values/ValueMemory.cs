@@ -27,9 +27,6 @@ public sealed class ValueMemory(
     /// <summary>A new value also evicts for its key and its entry in the log, which saves most puts a turn.</summary>
     private const int ExtraEvictedBytes = 4 * 1024;
 
-    /// <summary>History moves early only while the scratch files have less than this part of the free disk.</summary>
-    private const int EarlyPartOfDisk = 16;
-
     // In the order in which they move, except that a value that was read since gets a second chance.
     private readonly LinkedList<MovableBytes> _inMemory = [];
 
@@ -64,15 +61,6 @@ public sealed class ValueMemory(
 
     /// <summary>Says whether a failure is only a full disk. A running store then keeps the value in memory.</summary>
     internal Func<IOException, bool> IsLackOfRoom { get; set; } = static _ => false;
-
-    /// <summary>Returns the free space of the disk if that is ample, and otherwise 0.</summary>
-    internal Func<long> AmpleDiskBytes { get; set; } = static () => 0;
-
-    /// <summary>The bytes in the scratch files of all open stores.</summary>
-    internal long ScratchBytes { get; set; }
-
-    /// <summary>Whether old history may move although it fits. A store must not need a larger disk for that.</summary>
-    internal bool MayMoveEarly => ScratchBytes < AmpleDiskBytes() / EarlyPartOfDisk;
 
     /// <summary>Whether a write has found the disk full, so that none is tried before <see cref="Retry"/>.</summary>
     internal bool IsDiskFull { get; set; }

@@ -40,8 +40,8 @@ internal sealed partial class ClassHealth
         _acceptedThrough = options.ClassServing.AcceptsReplay ? replica.Raft.LastIndex : null;
         if (_acceptedThrough is not null)
             State.Comparison.Difference = null;
-        State.Threw = Threw;
-        State.Ran = LogTimers;
+        State.Threw += Threw;
+        State.Ran += LogTimers;
     }
 
     /// <summary>The failure of the health check; <see langword="null"/> if it passes.</summary>

@@ -4,16 +4,14 @@ using RaftKv.Scheduling;
 
 namespace RaftKv.Server;
 
-/// <summary>Keeps each member's report on its class for the leader, which asks regularly, outside the log.</summary>
+/// <summary>Asks each member for its report on the class, outside the log, and reads them for the leader.</summary>
 /// <remarks>The function <c>own</c> makes this server's own report.</remarks>
 internal sealed class ClassMembers(
-    Raft raft, MemberChannels channels, BackgroundWork background, TimeProvider time, Func<ClassReport> own)
+    Raft raft, MemberTable table, MemberChannels channels, BackgroundWork background, TimeProvider time,
+    Func<ClassReport> own)
 {
     /// <summary>The time between two questions to a member that answers, in election timeouts.</summary>
     public const int TimeoutsBetweenQuestions = 3;
-
-    /// <summary>For how many election timeouts the clock of a silent member still counts.</summary>
-    private const int TimeoutsOfClock = 30;
 
     private readonly List<Peer> _peers = [];
 
@@ -25,25 +23,35 @@ internal sealed class ClassMembers(
         raft.Configuration.Members.Select(member => (member, ReportOf(member.Id)));
 
     /// <summary>Whether each other member has answered, or has failed to.</summary>
-    public bool HasAskedAll => raft.Configuration.Members.All(
-        member => member.Id == raft.Id || _peers.Exists(peer => peer.Id == member.Id && peer.WasAsked));
+    public bool HasAskedAll => raft.Configuration.Members.All(member => member.Id == raft.Id || WasAsked(member.Id));
 
-    public ClassReport? ReportOf(NodeId member) =>
-        member == raft.Id ? own() : _peers.Find(peer => peer.Id == member)?.Report;
+    /// <returns><see langword="null"/> if the member does not answer in time.</returns>
+    public static async Task<ClassReport?> AskReportAsync(
+        MemberChannels channels, Member member, TimeSpan timeout, bool? noneIsSound = null)
+    {
+        var request = ClassReport.Question;
+        if (noneIsSound is { } flag)
+            request = request with { Value = new[] { Convert.ToByte(flag) } };
+        var question = new KvCommand(request, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
+        return ClassReport.In(await channels.AskAsync(member, question, timeout));
+    }
+
+    public ClassReport? ReportOf(NodeId member) => member == raft.Id ? own() : table.Class[member]?.Value;
 
     /// <summary>Asks the members whose reports are old or missing.</summary>
     /// <param name="isUrgent">Whether calls wait for a change of the reports.</param>
     /// <param name="noneIsSound">See <see cref="ClassAgreement.NoneIsSound"/>. The question tells the members.</param>
     public void Ask(bool isUrgent, bool noneIsSound)
     {
-        _peers.RemoveAll(peer => raft.Configuration.Find(peer.Id)?.Address != peer.Address);
+        Forget(peer => raft.Configuration.Find(peer.Id)?.Address != peer.Address);
         var interval = isUrgent
             ? raft.Options.HeartbeatInterval
             : raft.Options.ElectionTimeout * TimeoutsBetweenQuestions;
         foreach (var member in raft.Configuration.Members.Where(member => member.Id != raft.Id))
         {
             var peer = _peers.Find(known => known.Id == member.Id) ?? Add(member);
-            if (peer.Report is null || time.GetElapsedTime(peer.AnsweredAt) >= interval)
+            if (ReportOf(peer.Id) is null || table.Clock[peer.Id] is not { } answer
+                || time.GetElapsedTime(answer.Timestamp) >= interval)
                 peer.Question.Start(_ => AskAsync(member, peer, noneIsSound));
         }
     }
@@ -59,7 +67,7 @@ internal sealed class ClassMembers(
         var reports = all.Select(one => one.Report).OfType<ClassReport>().ToArray();
         var voters = all.Where(one => one.Member.Role == MemberRole.Voter).ToArray();
         var isEnough = isNew
-            ? 2 * voters.Count(one => one.Report is not null) > voters.Length && _peers.TrueForAll(one => one.WasAsked)
+            ? 2 * voters.Count(one => one.Report is not null) > voters.Length && _peers.All(one => WasAsked(one.Id))
             : reports.Length == all.Length;
         if (!isEnough)
             return null;
@@ -98,13 +106,25 @@ internal sealed class ClassMembers(
         return string.Join(", ", voters.Select(Describe));
 
         string Describe(Member voter) =>
-            (voter.Id == raft.Id ? ownMs : ClockOf(_peers.Find(peer => peer.Id == voter.Id))) is { } clockMs
+            (voter.Id == raft.Id ? ownMs : ClockOf(voter.Id)) is { } clockMs
                 ? $"{voter.Id.Name} has {ClassStamp.TimeOf(clockMs):u}"
                 : $"{voter.Id.Name} does not answer";
     }
 
     /// <summary>Forgets the reports, because this server does not lead.</summary>
-    public void ForgetAll() => _peers.Clear();
+    public void ForgetAll() => Forget(_ => true);
+
+    private void Forget(Predicate<Peer> isGone)
+    {
+        foreach (var peer in _peers.FindAll(isGone))
+        {
+            _peers.Remove(peer);
+            table.Class.Forget(peer.Id);
+            table.Clock.Forget(peer.Id);
+        }
+    }
+
+    private bool WasAsked(NodeId member) => table.Class[member] is not null;
 
     /// <summary>Fills the beginning of a span with the known clocks of the voters.</summary>
     private (int Voters, int Known, bool ExpectsMore) ReadClocks(Span<long> clocks)
@@ -113,26 +133,21 @@ internal sealed class ClassMembers(
         foreach (var member in raft.Configuration.Members.Where(member => member.Role == MemberRole.Voter))
         {
             voters++;
-            var peer = _peers.Find(one => one.Id == member.Id);
             if (member.Id == raft.Id)
                 clocks[known++] = time.GetUtcNow().ToUnixTimeMilliseconds();
-            else if (ClockOf(peer) is { } clock)
+            else if (ClockOf(member.Id) is { } clock)
                 clocks[known++] = clock;
             else
-                expectsMore |= peer is not { WasAsked: true };
+                expectsMore |= !WasAsked(member.Id);
         }
 
         return (voters, known, expectsMore);
     }
 
     /// <summary>Returns the least time on a member's clock: its last reading, plus the age of that reading.</summary>
-    private long? ClockOf(Peer? peer)
-    {
-        if (peer?.ClockMs is not { } read)
-            return null;
-        var age = time.GetElapsedTime(peer.AnsweredAt);
-        return age < raft.Options.ElectionTimeout * TimeoutsOfClock ? read + (long)age.TotalMilliseconds : null;
-    }
+    private long? ClockOf(NodeId member) => table.Clock[member] is { } read
+        ? read.Value + (long)time.GetElapsedTime(read.Timestamp).TotalMilliseconds
+        : null;
 
     private Peer Add(Member member)
     {
@@ -143,30 +158,18 @@ internal sealed class ClassMembers(
     private async Task AskAsync(Member member, Peer peer, bool noneIsSound)
     {
         // The leader's own link tries to connect, so a second connection need not.
-        if (!channels.IsReachable(peer.Id))
-        {
-            peer.Report = null;
-            peer.WasAsked = true;
+        var report = channels.IsReachable(peer.Id)
+            ? await AskReportAsync(channels, member, raft.Options.MemberCallTimeout, noneIsSound)
+            : null;
+        if (!_peers.Contains(peer))
             return;
-        }
-
-        peer.Report = await ClassReport.AskAsync(channels, member, raft.Options.MemberCallTimeout, noneIsSound);
-        peer.WasAsked = true;
-        if (peer.Report is null || !_peers.Contains(peer))
+        table.Class.Note(peer.Id, report);
+        if (report is null)
             return;
-        peer.AnsweredAt = time.GetTimestamp();
-        peer.ClockMs = peer.Report.ClockMs;
+        table.Clock.Note(peer.Id, report.ClockMs, raft.Options.ElectionTimeout);
         Answered?.Invoke();
     }
 
-    private sealed record Peer(NodeId Id, string Address, BackgroundJob Question)
-    {
-        public ClassReport? Report { get; set; }
-
-        public long? ClockMs { get; set; }
-
-        public long AnsweredAt { get; set; }
-
-        public bool WasAsked { get; set; }
-    }
+    /// <summary>The questions to one member.</summary>
+    private sealed record Peer(NodeId Id, string Address, BackgroundJob Question);
 }

@@ -189,8 +189,7 @@ internal sealed class ClassQueries(
             RunBatchSoon();
             foreach (var (run, outcome) in batch.Zip(outcomes))
             {
-                if (outcome.Failure is { } failure)
-                    state.Threw?.Invoke(run.Command.Request, failure);
+                state.ReportFailure(run.Command.Request, outcome);
                 var isStale = run.Command.Consistency == ReadConsistency.Stale;
                 End(run, new KvReply(outcome.Result with { Revision = revision, IsStale = isStale }));
             }

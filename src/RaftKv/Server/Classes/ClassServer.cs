@@ -10,7 +10,7 @@ namespace RaftKv.Server;
 /// A command takes the way of every write, once <see cref="ClassLeader"/> admits it. <see cref="ClassQueries"/> runs
 /// queries on a worker thread, and <see cref="ClassWaiters"/> repeats those that wait for a change. The leader learns
 /// the members' versions and clocks from <see cref="ClassMembers"/>, and <see cref="ClassHealth"/> reports what is
-/// wrong. <see cref="ClassAgreement"/> keeps a server that differs from answering, and <see cref="ClassTrust"/> is the
+/// wrong. <see cref="ClassRefusals"/> keeps a server that differs from answering, and <see cref="ClassTrust"/> is the
 /// operator's way out.
 /// </remarks>
 internal sealed class ClassServer : IDisposable
@@ -20,6 +20,8 @@ internal sealed class ClassServer : IDisposable
     private readonly TimeProvider _time;
     private readonly IHostedClass _class;
     private readonly ClassMemory? _room;
+    private readonly ClassAgreement _agreement;
+    private readonly ClassRefusals _refusals;
     private readonly ClassTrust _trust;
     private readonly ClassQueries _queries;
     private readonly ObsoleteEntries _obsolete;
@@ -38,18 +40,20 @@ internal sealed class ClassServer : IDisposable
         _class = options.Class;
         var serving = options.ClassServing;
         var log = platform.Logging.CreateLogger("RaftKv.Class");
-        var members = new ClassMembers(replica.Raft, channels, replica.Background, _time, Report);
+        var members = new ClassMembers(replica.Raft, replica.Members, channels, replica.Background, _time, Report);
         var surveys = new SurveyPlan(machine, room, _time, serving.CompareEvery);
         _queries = new ClassQueries(replica, machine, reads, referral, settings, _time, serving.Pause);
         _obsolete = new ObsoleteEntries(replica, serving.AcceptsReplay);
         _skipped = new SkippedVersionGuard(replica, machine, channels, _time);
         Clocks = new ClockMonitor(members, _time, replica.Raft.Options.ElectionTimeout, log);
         Health = new ClassHealth(options, replica, machine, room, _time, log);
-        Agreement = new ClassAgreement(replica, machine, members, Health, referral, log);
+        Difference = new OwnDifference(replica, machine, log);
+        _agreement = new ClassAgreement(replica, machine, members, Difference, Health, log);
+        _refusals = new ClassRefusals(replica, _agreement, Health, referral);
         _trust = new ClassTrust(replica, machine, proposer, members, channels, referral, _time, log);
         Pauses = new PauseLog(machine, serving.KeepsShadow, _time, log);
         Leader = new ClassLeader(
-            options, replica, machine, proposer, maintenance, members, Health, Agreement, _trust, Clocks, surveys,
+            options, replica, machine, proposer, maintenance, members, Health, _agreement, _trust, Clocks, surveys,
             Pauses, platform, log);
         State.ReplayEnd = replica.Raft.LastIndex;
         State.Comparison.LastLoggedSurvey = FindLastHashedSurvey(replica.Raft);
@@ -57,7 +61,7 @@ internal sealed class ClassServer : IDisposable
             State.Logged = ReadResults(replica.Raft);
         ForgetReplayedResults();
         var worker = State.Object.Worker;
-        worker.RunOnWorker = serving.RunOnWorker;
+        worker.UseThreads();
         worker.Failed += replica.Fail;
         worker.Pausing += Pauses.OnPausing;
         worker.Idle += Pauses.EndIfOver;
@@ -65,17 +69,18 @@ internal sealed class ClassServer : IDisposable
         worker.Changed += OnChanged;
         machine.Applied += OnApplied;
         replica.SnapshotInstalled += OnChanged;
-        Agreement.Differed += () => Waiters.ReferAll();
+        Difference.Began += Leader.CheckNow;
+        Difference.Began += () => Waiters.ReferAll();
     }
 
     public ClassLeader Leader { get; }
 
     public ClassHealth Health { get; }
 
-    public ClassAgreement Agreement { get; }
+    public OwnDifference Difference { get; }
 
     /// <summary>Why this server gives no backup. If no server is sound, the leader's is better than none.</summary>
-    public string? WhyNoBackup => (Agreement.NoneIsSound ? null : Health.OwnDifference) ?? Health.SnapshotFault;
+    public string? WhyNoBackup => (_agreement.NoneIsSound ? null : Health.OwnDifference) ?? Health.SnapshotFault;
 
     public ClockMonitor Clocks { get; }
 
@@ -121,11 +126,11 @@ internal sealed class ClassServer : IDisposable
         Health.WarnIfNoWayBack();
         Health.WarnOfVersion();
         _skipped.Check();
-        if (Agreement.Differs)
+        if (Difference.Exists)
             OnChanged();
         nodeHealth.Add(ClassHealth.Check, () => Health.Fault ?? _skipped.Undecided);
         nodeHealth.AddShared("memory", () => _room?.Fault);
-        nodeHealth.VoterFault = () => Agreement.WhyUnready ?? _skipped.Undecided;
+        nodeHealth.AddVoterRule(() => _refusals.WhyUnready ?? _skipped.Undecided);
     }
 
     /// <summary>Answers a query of a client, the leader's request for a report, or the operator's choice.</summary>
@@ -133,7 +138,7 @@ internal sealed class ClassServer : IDisposable
     {
         if (command.Key == ClassReport.Question.Key)
         {
-            Agreement.Hear(command.Value.Span);
+            _refusals.Hear(command.Value.Span);
             return new KvReply(new KvResult(KvStatus.Ok, SpanWriter.Encode(Report().Write)));
         }
 
@@ -164,7 +169,7 @@ internal sealed class ClassServer : IDisposable
         // Only the leader is sure of the version. A call without a client is the question of a MethodGate.
         if (!leads && command.ClientId != default)
             return GateDecision.Pass(command);
-        if (leads && (_trust.Refusal ?? Agreement.Refusal()) is { } refusal)
+        if (leads && (_trust.Refusal ?? _refusals.Refusal()) is { } refusal)
             return GateDecision.Refuse(refusal);
         if (leads && !Leader.Admits())
             return GateDecision.Hold(WaitForLeaderAsync());
@@ -208,7 +213,7 @@ internal sealed class ClassServer : IDisposable
     {
         for (var index = raft.LastIndex; index > raft.Snapshot.Index; index = index.Previous)
         {
-            if (LoggedResults.StampOf(raft.Log[index]) is { Fields.Count: > 0 } stamp)
+            if (LoggedResults.StampOf(raft.Log[index]) is { SurveyIndex: > 0, Fields.Count: > 0 } stamp)
                 return new LogIndex(stamp.SurveyIndex);
         }
 
@@ -225,10 +230,10 @@ internal sealed class ClassServer : IDisposable
         State.Version.Number, _class.Newest.Number > State.Version.Number ? _class.Newest : HostedVersion.None,
         Health.OwnDifference ?? "", Math.Max(0, _time.GetUtcNow().ToUnixTimeMilliseconds()))
     {
-        Progress = Agreement.Progress,
+        Progress = Difference.Progress,
     };
 
-    private KvReply? Refusal() => Agreement.Differs ? _trust.Refusal ?? Agreement.Refusal() : null;
+    private KvReply? Refusal() => Difference.Exists ? _trust.Refusal ?? _refusals.Refusal() : null;
 
     private async Task<KvReply?> WaitForLeaderAsync() => await Leader.TryWaitAsync()
         ? null
@@ -241,7 +246,7 @@ internal sealed class ClassServer : IDisposable
         _skipped.Check();
         Leader.OnApplied(command);
         Health.OnApplied(index);
-        Agreement.Notice(index);
+        Difference.Notice(index);
         if (LeaderCalls.MayChangeState(command.Request) || State.Comparison.SettledAt == index)
             Waiters.OnChange();
     }
@@ -252,7 +257,7 @@ internal sealed class ClassServer : IDisposable
             return;
         _machine.State.Memory.Measure();
         Health.LogChanges();
-        Agreement.Notice(_replica.Applied);
+        Difference.Notice(_replica.Applied);
     }
 
     private void OnIdle()

@@ -71,8 +71,6 @@ internal sealed partial class ClassTrust(
         if (!await RetryAsync(TryLeadAsync, stopping))
             return Failure($"{Raft.Id.Name} has not become the leader; check that a majority runs");
         var term = Raft.Term;
-        if (members.All.FirstOrDefault(one => one.Report is { Progress: null }) is (var old, not null))
-            return Failure($"{old.Id.Name} runs an older release of RaftKv; upgrade it first");
         // The calls that are under way belong to the state.
         if (!await ApplyAsync(LeaderCalls.Confirm, term, stopping))
             return Interrupted();

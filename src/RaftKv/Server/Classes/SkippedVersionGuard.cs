@@ -78,5 +78,5 @@ internal sealed class SkippedVersionGuard(
     }
 
     private Task<ClassReport?> AskAsync(Member member) =>
-        ClassReport.AskAsync(channels, member, Raft.Options.MemberCallTimeout);
+        ClassMembers.AskReportAsync(channels, member, Raft.Options.MemberCallTimeout);
 }

@@ -7,11 +7,12 @@ namespace RaftKv.Server;
 
 /// <summary>Serves a store at the node's port: decodes a request, checks the permissions, and answers.</summary>
 internal sealed class KvService(
-    RaftNode node, GroupId group, Raft raft, Referral referral, KvStateMachine machine, CommandRouter router,
-    ReadGate reads, LiveSettings settings, OperationCounts operations) : IRpcService
+    RaftNodeOptions options, CallerCheck callers, NodeAccess clients, AuditLog audit, GroupId group, Raft raft,
+    Referral referral, KvStateMachine machine, CommandRouter router, ReadGate reads, LiveSettings settings,
+    OperationCounts operations) : IRpcService
 {
     private readonly InternalKeyFilter _filter = new(machine);
-    private readonly LargeReply _largeReply = new(reads, machine.Turns, node.Options.Rpc.MaxBodyBytes);
+    private readonly LargeReply _largeReply = new(reads, machine.Turns, options.Rpc.MaxBodyBytes);
 
     public void OnRequest(in Frame request, RpcReply reply)
     {
@@ -19,7 +20,7 @@ internal sealed class KvService(
         if (CommandCodec.Read(request.Body, mostOperations, out var command) is { } problem)
             // Every server would reject this command, so the client must not try the next one.
             reply.Send(new KvReply(problem.ToResult()));
-        else if (reply.Login is not null || reply.MayBeInOldMember)
+        else if (reply.Login is not null)
             LogInAndAnswer(command!, request.Body.ToArray(), reply);
         else
             Answer(WithCaller(command!, request.Body, reply), reply);
@@ -28,7 +29,7 @@ internal sealed class KvService(
     // async void, so that an unexpected exception reaches the loop and is not lost in a task.
     private async void LogInAndAnswer(KvCommand command, byte[] body, RpcReply reply)
     {
-        if (await node.Callers.LogInAsync(group, reply, raft, referral) is not { } refusal)
+        if (await callers.LogInAsync(group, reply, raft, referral) is not { } refusal)
         {
             Answer(WithCaller(command, body, reply), reply);
             return;
@@ -75,8 +76,8 @@ internal sealed class KvService(
         if (answer.Status == KvStatus.Ok)
             answer = Disclose(request, answer, reply);
         operations.Add(command.Operation, answer);
-        if (isDenied && node.Options.Permissions is not null)
-            node.Audit.Add(reply.Client, NameOf(request), answer, isDenied);
+        if (isDenied && options.Permissions is not null)
+            audit.Add(reply.Client, NameOf(request), answer, isDenied);
         else
             Audit(request, answer, reply);
         if (_largeReply.IsNeededFor(answer.Result))
@@ -97,15 +98,15 @@ internal sealed class KvService(
             || !InternalKeys.AreReachedBy(request))
             return;
         var isDenied = answer.Status == KvStatus.Rejected;
-        var endsTokens = !isDenied && node.Clients.Of(group)?.EndsTokens(request) == true;
+        var endsTokens = !isDenied && clients.Of(group)?.EndsTokens(request) == true;
         var call = endsTokens ? "Ending all tokens" : $"{request.Operation} of an internal key";
-        node.Audit.Add(caller.Client, call, answer, isDenied);
+        audit.Add(caller.Client, call, answer, isDenied);
     }
 
     /// <summary>The rules for a caller; <see langword="null"/> if it may do everything.</summary>
-    private IClientAccess? AccessOf(RpcReply caller) => IsExempt(caller) ? null : node.Clients.Of(group);
+    private IClientAccess? AccessOf(RpcReply caller) => IsExempt(caller) ? null : clients.Of(group);
 
-    private bool IsExempt(RpcReply caller) => node.Callers.IsExempt(group, caller);
+    private bool IsExempt(RpcReply caller) => callers.IsExempt(group, caller);
 
     /// <summary>
     /// Whether a caller may use the limits of the etcd API. Without TLS and users, every client passes for a

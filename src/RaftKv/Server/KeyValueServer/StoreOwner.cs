@@ -10,8 +10,8 @@ namespace RaftKv.Server;
 [SuppressMessage("Design", "CA1001", Justification = "The replica sets the memory of its log to 0 when it stops.")]
 internal sealed class StoreOwner(
     KvOptions options, KvStateMachine machine, MemoryAccount account, MemoryGuard memory, VoterHeaps heaps,
-    MemoryWarnings warnings, LiveSettings settings, LeaderMaintenance maintenance, WaitingWatches watches,
-    ClassServer? hosted) : IReplicaOwner
+    OwnCeiling ceiling, MemoryWarnings warnings, LiveSettings settings, LeaderMaintenance maintenance,
+    WaitingWatches watches, ClassServer? hosted) : IReplicaOwner
 {
     private readonly MemoryHold _log = new(account, MemoryUse.Log);
 
@@ -19,7 +19,7 @@ internal sealed class StoreOwner(
 
     public bool IsWorkerBusy => hosted is { IsWorkerBusy: true };
 
-    public string? LackOfMemory => heaps.LackOfMemory;
+    public string? LackOfMemory => ceiling.LackOfMemory;
 
     public bool WantsSnapshot => hosted is { WantsSnapshot: true };
 
@@ -45,15 +45,12 @@ internal sealed class StoreOwner(
 
     public int RecordedProtocol => machine.State.Format.Protocol;
 
-    public int LeastProtocol =>
-        Math.Max(RecordedProtocol, machine.State.Raise == RevisionRaise.None ? 0 : ProtocolVersions.WithClockRevision);
+    public bool Differs => hosted?.Health.OwnDifference is { Length: > 0 };
 
     public string? Difference => hosted?.WhyNoBackup;
 
     /// <summary>A renewal changes no key, and reads of leases go through the log.</summary>
     public LogIndex LastVisible(LogIndex commit) => machine.Renewals.Last == commit ? machine.Renewals.After : commit;
-
-    public bool Differs(NodeId member) => hosted?.Agreement.IsKnownToDiffer(member) == true;
 
     public bool IsShortOfMemory(NodeId member) => heaps.IsShort(member);
 

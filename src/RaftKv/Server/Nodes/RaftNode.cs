@@ -38,13 +38,18 @@ public sealed class RaftNode : IDisposable
     /// <exception cref="ArgumentException">An option is out of range.</exception>
     /// <exception cref="IOException">The address cannot be bound.</exception>
     public RaftNode(RaftNodeOptions options, NodePlatform platform)
+        : this(options, platform, NamesNoCluster)
+    {
+    }
+
+    internal RaftNode(RaftNodeOptions options, NodePlatform platform, JoinGuard mayJoin)
     {
         options.Validate();
         _budget = new NodeBudget(options, platform, _groups.Values);
         options = options with { Rpc = _budget.Fit(options.Rpc) };
         (_options, _platform) = (options, platform);
         Files = new NodeDirectory(options, platform, () => Groups.Select(Find).OfType<IReplica>());
-        _identity = new NodeIdentity(_groups.Values);
+        _identity = new NodeIdentity(_groups.Values, mayJoin);
         _peers = new PeerAdmission(options, _groups.Values);
         _founding = new GroupFounding(options, platform, _identity, _groups.Values);
         Incarnations = new NodeIncarnation(options, _identity, platform with { Disk = Disk });
@@ -67,8 +72,7 @@ public sealed class RaftNode : IDisposable
             Follows = roles.IsLeader,
             Gone = (node, address) => roles.ReportGone(node, address, Links!),
         };
-        Callers = new CallerCheck(
-            Clients, () => Links.IsConnectedBelow(ProtocolVersions.WithMemberClients, roles.IsMember));
+        Callers = new CallerCheck(Clients);
         RefusedServers = new RefusedServers(platform.Time);
         Rpc = new RpcServer(platform, self, options.ListenAddress ?? options.Address, options.Rpc)
         {
@@ -84,21 +88,20 @@ public sealed class RaftNode : IDisposable
         Rpc.Accepted.CountIn(Memory);
         Health = new NodeHealth(this);
         _outages = new OutageWarnings(platform, Links);
-        Heap = new HeapMonitor(this);
+        Others = new NodeColumns(platform.Time, options.NodeOf, Links.HasLinkTo);
+        Heap = new HeapMonitor(options, Memory, Others, Links, platform);
         Register(ServiceId.FullHeap, Heap);
         Space = new DiskManager(
-            options.Id, _groups, options.NodeOf, Files.Account, Links, platform, options.NodesReturn);
+            options.Id, _groups, options.NodeOf, Others, Files.Account, Links, platform, options.NodesReturn);
         Register(ServiceId.Reports, Space);
-        FailedSuccessors = new FailedSuccessors(options.NodeOf);
         Audit = new AuditLog(platform);
         var busy = new BusyLinks(_groups, Links, platform.Time, options.NodeOf);
         Register(ServiceId.Arrivals, busy);
         _commands = new CommandExchange(_groups, Links, Incarnations, platform.Entropy);
         Register(ServiceId.Commands, _commands);
         var gate = new MessageGate(_groups, _identity, Incarnations, _peers, Links);
-        Register(
-            ServiceId.Consensus,
-            new ConsensusService(options.Id, gate.Receive, options.NodeOf) { Links = Links, BusyLinks = busy });
+        Register(ServiceId.Consensus, new ConsensusService(options.Id, gate.Receive, options.NodeOf)
+        { Links = Links, Nodes = Others, BusyLinks = busy });
         Register(ServiceId.Administration, new AdministrationService(this, self));
     }
 
@@ -110,6 +113,9 @@ public sealed class RaftNode : IDisposable
     /// All nodes of a cluster have the same. A node takes it from the first group that it has founded or joined.
     /// </summary>
     public ulong Founding => _identity.Stored;
+
+    /// <summary>The guard of a node that a program builds itself. Its options name no members to compare.</summary>
+    internal static JoinGuard NamesNoCluster { get; } = static (_, _, _) => true;
 
     /// <summary>See <see cref="ClusterIncarnation.Id"/>.</summary>
     internal ulong Incarnation => Incarnations.Id;
@@ -171,7 +177,8 @@ public sealed class RaftNode : IDisposable
 
     internal DiskManager Space { get; }
 
-    internal FailedSuccessors FailedSuccessors { get; }
+    /// <summary>Keeps the facts about the other nodes.</summary>
+    internal NodeColumns Others { get; }
 
     internal AuditLog Audit { get; }
 
@@ -282,17 +289,20 @@ public sealed class RaftNode : IDisposable
         Space.Start(options.Raft.ElectionTimeout);
         replica.Notices.Changed += () => _outages.Update(group, replica);
         if (isFirst)
-            Incarnations.Attach(replica, new FounderGuard(this, replica));
+            Incarnations.Attach(replica, new(replica, ChannelsOf(group), Incarnations, _options, _platform));
         if (!replica.Raft.IsBlank && !(isFirst && Incarnations.IsAsking))
             ((IReplica)replica).Gone(NodeId.None);
         Links.DialVotersIfLearner(replica.Raft);
         if (_groups.Count > 1 && _options.SpreadLeaders)
-            _balance ??= NewBalance();
+            _balance ??= new LeaderBalance(_groups, Time, _options.NodeOf, ChannelsOf);
         return replica;
     }
 
-    // In the method that starts a group, this lambda's closure would keep that group's state after it has stopped.
-    private LeaderBalance NewBalance() => new(_groups, Time, _options.NodeOf, each => new MemberChannels(this, each));
+    /// <summary>Creates the way to ask the other members of a group.</summary>
+    internal MemberChannels ChannelsOf(GroupId group) => new(group, _groups, Links, _options, () => AsClient);
+
+    /// <summary>Creates the responses that send the clients of a replica to its leader.</summary>
+    internal Referral ReferralOf(IReplica replica) => new(replica, Links, _groups);
 
     /// <summary>Stops a group. Its data stays, and the group can start again.</summary>
     /// <exception cref="IOException">The disk fails. Then the node must stop.</exception>

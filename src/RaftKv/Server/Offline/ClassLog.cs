@@ -163,7 +163,7 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
         _applied = index;
         State = _store.State.Class;
         State.Logged = _logged;
-        State.Ran = (_, outcome) => _outcome = outcome;
+        State.Ran += (_, outcome) => _outcome = outcome;
         var followsFailure = _hasFailedSinceStep;
         _hasFailedSinceStep = false;
         if (_last?.Number < State.Commands && followsFailure)
@@ -209,7 +209,7 @@ internal sealed class ClassLog(StoredFiles files, IHostedClass hosted, Action<st
         {
             Outcome = outcome,
             IsCommitted = isCommitted || step.Number <= _logged.LastConfirmed,
-            Differs = logged is not null && logged != KvResultCodec.Digest(outcome.Result),
+            Differs = logged?.Matches(outcome.Hash()) == false,
         };
     }
 

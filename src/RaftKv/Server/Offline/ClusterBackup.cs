@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Buffers.Binary;
-using System.ComponentModel;
 using System.IO.Hashing;
 using RaftKv.Consensus;
 using RaftKv.Platform;
@@ -12,7 +11,6 @@ namespace RaftKv.Server;
 /// Backups of a running cluster. A backup is a snapshot file with checksums, the same as a node's own. It contains the
 /// state of one group and its members, but no log and no votes.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public static class ClusterBackup
 {
     /// <summary>

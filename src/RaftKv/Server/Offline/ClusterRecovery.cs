@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Storage;
@@ -13,7 +12,6 @@ namespace RaftKv.Server;
 /// Add every group of the node, and then complete the recovery. Until then, the node's old data does not change. The
 /// new cluster has a new <see cref="Configuration.Founding"/>, so it and members of the old one refuse each other.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class ClusterRecovery : IDisposable
 {
     private readonly NodeStorage _storage;
@@ -34,9 +32,6 @@ public sealed class ClusterRecovery : IDisposable
 
     /// <summary>Members that join the new cluster need ids above this one.</summary>
     internal int HighestId { get; private set; }
-
-    /// <summary>Throws if the data of a group belongs to another kind of state machine.</summary>
-    internal Func<Recovered, Task> RequireOwnData { get; set; } = static _ => Task.CompletedTask;
 
     /// <summary>Opens the data of a stopped node.</summary>
     /// <param name="clusterId">The cluster's name. It does not change.</param>
@@ -59,15 +54,16 @@ public sealed class ClusterRecovery : IDisposable
     /// <exception cref="IOException">The disk fails or is damaged, or the node was never a member.</exception>
     /// <exception cref="InvalidDataException">The state machine refuses a command, which may be committed.</exception>
     public Task AddAsync<TResult>(GroupId group, IStateMachine<TResult> machine) =>
-        AddMachineAsync(group, new LoopMachine<TResult>(machine));
+        AddMachineAsync(group, new LoopMachine<TResult>(machine), CallerKnowsItsData);
 
-    /// <inheritdoc cref="AddAsync"/>
-    internal async Task AddMachineAsync<TResult>(GroupId group, IReplicaMachine<TResult> machine)
+    /// <summary>Like <see cref="AddAsync"/>. The guard throws if the data is of another kind of machine.</summary>
+    internal async Task AddMachineAsync<TResult>(
+        GroupId group, IReplicaMachine<TResult> machine, Func<Recovered, Task> requireOwnData)
     {
         var stored = await _storage.OpenGroupAsync(group, FirstStart.Refused);
         var (persister, state) = stored;
         _recovered.Add(persister);
-        await RequireOwnData(stored);
+        await requireOwnData(stored);
         var members = await StoredMembers.ReadAsync(stored, command => ForeignCommand.WhyUnreadable(machine, command));
         var (_, last, old) = members;
         if (old.Members.Count == 0)
@@ -106,4 +102,7 @@ public sealed class ClusterRecovery : IDisposable
 
     internal static IOException NeverAMember(NodeId node) =>
         new($"{node.Name} was never a cluster member: there is nothing to recover.");
+
+    /// <summary>The machine of a public caller may be a store, or of any other kind.</summary>
+    private static Task CallerKnowsItsData(Recovered data) => Task.CompletedTask;
 }

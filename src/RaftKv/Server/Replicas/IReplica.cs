@@ -43,6 +43,9 @@ internal interface IReplica : IDisposable
     /// <summary>Says whether the replica keeps up with its leader.</summary>
     ReplicaCondition Condition { get; }
 
+    /// <summary>Keeps the facts about the other members.</summary>
+    MemberTable Members { get; }
+
     /// <summary>Decides to whom the replica hands over.</summary>
     LeadershipPolicy Leadership { get; }
 

@@ -96,14 +96,11 @@ internal interface IReplicaOwner
     /// <summary>The protocol version that the log has recorded, and so every member needs; 0: none.</summary>
     int RecordedProtocol => 0;
 
-    /// <summary>The least protocol version of a server that can read the state.</summary>
-    int LeastProtocol => 0;
-
     /// <summary>How the state differs from a leader's, or why it cannot be saved. Either rules out a backup.</summary>
     string? Difference => null;
 
-    /// <summary>Whether this leader knows that the state of a member differs, so that it answers nobody.</summary>
-    bool Differs(NodeId member) => false;
+    /// <summary>Whether the state differs from that of the others, so that this replica answers nobody.</summary>
+    bool Differs => false;
 
     /// <summary>Whether this leader knows that a member has little memory for the state to grow.</summary>
     bool IsShortOfMemory(NodeId member) => false;

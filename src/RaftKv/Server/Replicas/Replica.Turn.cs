@@ -18,6 +18,8 @@ public sealed partial class Replica<TResult>
 
     ReplicaCondition IReplica.Condition => Condition;
 
+    MemberTable IReplica.Members => Members;
+
     LeadershipPolicy IReplica.Leadership => Leadership;
 
     BackgroundWork IReplica.Background => Background;

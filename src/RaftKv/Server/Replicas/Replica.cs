@@ -82,7 +82,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         Pacing = new(this, _raft, options, space, () => Snapshots!.IsSaving);
         Snapshots = new(this, _raft, machine, persister, options, Notices, Spill, space, Pacing, recovered.Snapshot);
         Backups = new(this, _raft, machine, persister, Snapshots, Notices, Now);
-        SnapshotTransfers = new(this, _raft, persister, options, space, UserCommands?.Dropped, () => Disk!.CanFold);
+        SnapshotTransfers = new(this, _raft, persister, options, space, () => Disk!.CanFold);
         _installer = new(this, _raft, machine, persister, Snapshots);
         Storage = new(this, _raft, persister, Snapshots, Now, options.Raft.Sizes.MovedBytes);
         Disk = new(this, _raft, persister, space, Snapshots, SnapshotTransfers, Spill, Storage);
@@ -90,6 +90,7 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
         _commitNotice = new(_raft);
         _silence = new(_raft, platform.Time, Now);
         _stall = new(_raft);
+        Members = new(platform.Time, peers.Nodes ?? new(platform.Time, static id => id, hasLink: static _ => true));
         Leadership = new(this, peers, platform.Time);
         Condition = new(this, _raft, new(this, _raft, peers.Others, Now), new(_raft, peers.Others), Now);
         _inbox = new(platform, memory, Now, RunTurn);
@@ -146,6 +147,8 @@ public sealed partial class Replica<TResult> : IReplica, IReplicaLoop
     internal ReplicaCondition Condition { get; }
 
     internal LeadershipPolicy Leadership { get; }
+
+    internal MemberTable Members { get; }
 
     /// <summary>The requests that wait for the end of a failover.</summary>
     internal HeldRequests NextLeader { get; } = new();

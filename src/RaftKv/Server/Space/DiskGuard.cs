@@ -33,33 +33,22 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, DiskMa
     /// <summary>Nobody knows which calls of a class add data, so they all wait for space.</summary>
     private bool IsClass => machine.State.Class.IsUsed;
 
-    /// <summary>Judges a request on the leader.</summary>
-    /// <param name="request">The request.</param>
-    /// <param name="bytes">What it adds; 0 for the requests that a full store accepts.</param>
-    /// <returns>The answer and the node without space; <see langword="null"/> if the request may go on.</returns>
-    public (DiskAnswer Answer, NodeId Member)? Judge(KvRequest request, long bytes)
+    /// <summary>Adds what the leader knows of the disks. A write that waits for a cut asks for it.</summary>
+    public WriteFacts Describe(KvRequest request, in WriteFacts write)
     {
         if (space.Voters.Judge(replica.Raft) is not { } verdict)
-            return null;
+            return write;
         // Without a snapshot, deletions and renewals would fill the log, until it has no room for the cut either.
-        var needsSpace = bytes > 0 || verdict.Log != LogShortage.None || replica.Disk.Wait is not null;
+        var needsSpace = write.Cost.QuotaBytes > 0 || verdict.Log != LogShortage.None || replica.Disk.Wait is not null;
         var waitsForCut = needsSpace && CallsForCut(verdict);
-        _hasWriteForCut |= waitsForCut;
-        var isFinal = verdict.Shortage == DiskShortage.Lasting && !waitsForCut && _roundsOfCutLeft == 0;
-        if (bytes > 0)
+        _hasWriteForCut |= waitsForCut && write.FullHeap is null;
+        return write with
         {
-            var refusal = verdict.CanLogRefusal ? DiskAnswer.RefuseInLog : DiskAnswer.RefuseAtOnce;
-            return (isFinal || machine.Alarms.Has(KvAlarmKind.NoSpace) ? refusal : DiskAnswer.Wait, verdict.Member);
-        }
-
-        // The first write of a client waits for its session, and would never learn why.
-        var opensSession = request.Operation == KvOperation.OpenSession && !IsClass;
-        if (!opensSession || !isFinal)
-            return null;
-        if (verdict.Log == LogShortage.Full)
-            return (DiskAnswer.RefuseAtOnce, verdict.Member);
-        // The retries of an entry in the log are not judged again, so it stays out until the absent voter returns.
-        return verdict.CanCommit ? null : (DiskAnswer.Wait, verdict.Member);
+            Disks = verdict,
+            AwaitsCut = waitsForCut || _roundsOfCutLeft > 0,
+            HasNoSpaceAlarm = machine.Alarms.Has(KvAlarmKind.NoSpace),
+            OpensSession = request.Operation == KvOperation.OpenSession && !IsClass,
+        };
     }
 
     /// <summary>Counts a write from its proposal on.</summary>
@@ -109,20 +98,4 @@ internal sealed class DiskGuard(IReplica replica, KvStateMachine machine, DiskMa
     }
 
     private bool CutFrees(long bytes) => space.CompactableBytes > Math.Max(bytes, space.Account.Balance.FloorBytes);
-}
-
-/// <summary>The answer to a request for which the disks have no space.</summary>
-internal enum DiskAnswer
-{
-    /// <summary>The space may come back, so the client repeats the request.</summary>
-    Wait,
-
-    /// <summary>A short command takes its place in the log. So the refusal holds for all of its attempts.</summary>
-    RefuseInLog,
-
-    /// <summary>
-    /// The logs keep their last space for deletions and renewals, so only this attempt is refused. The client gives up
-    /// if it knows that no other attempt can be applied.
-    /// </summary>
-    RefuseAtOnce,
 }

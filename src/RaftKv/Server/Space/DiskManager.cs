@@ -14,13 +14,9 @@ internal sealed class DiskManager : IRpcService, IDisposable
 {
     private readonly NodeId _self;
     private readonly IReadOnlyDictionary<GroupId, IReplica> _groups;
-    private readonly Func<NodeId, NodeId> _nodeOf;
     private readonly IDiskLinks _links;
     private readonly TimeProvider _time;
-    private readonly DiskReports _reports;
-
-    /// <summary>The nodes at which a write has waited for a cut of the history since the last round.</summary>
-    private readonly HashSet<NodeId> _wantCut = [];
+    private readonly NodeColumns _nodes;
     private TimeSpan _interval;
     private ITimer? _timer;
     private bool _isRequested = true;
@@ -31,23 +27,23 @@ internal sealed class DiskManager : IRpcService, IDisposable
     /// <param name="self">The node.</param>
     /// <param name="groups">Its running replicas.</param>
     /// <param name="nodeOf">Returns the node of a replica.</param>
+    /// <param name="nodes">Gets the reports of the other nodes.</param>
     /// <param name="account">The account of its disk.</param>
     /// <param name="links">Its links to other nodes.</param>
     /// <param name="platform">Its clock and its log.</param>
     /// <param name="hasShards">Whether it belongs to a store with shards.</param>
     public DiskManager(
-        NodeId self, IReadOnlyDictionary<GroupId, IReplica> groups, Func<NodeId, NodeId> nodeOf, DiskAccount account,
-        IDiskLinks links, NodePlatform platform, bool hasShards)
+        NodeId self, IReadOnlyDictionary<GroupId, IReplica> groups, Func<NodeId, NodeId> nodeOf, NodeColumns nodes,
+        DiskAccount account, IDiskLinks links, NodePlatform platform, bool hasShards)
     {
         _self = self;
         _groups = groups;
-        _nodeOf = nodeOf;
+        _nodes = nodes;
         _links = links;
         _time = platform.Time;
-        _reports = new DiskReports(links, _time);
         Account = account;
         Own = new DiskMonitor(self, groups.Values, account, platform.Logging.CreateLogger("RaftKv.Storage"), hasShards);
-        Voters = new VoterDisks(groups, nodeOf, account, Own, _reports);
+        Voters = new VoterDisks(groups, nodeOf, account, Own, nodes);
         account.Freed += OnFreed;
     }
 
@@ -101,20 +97,20 @@ internal sealed class DiskManager : IRpcService, IDisposable
     }
 
     /// <summary>Asks the leaders of all groups on this node for their history. They share its disk.</summary>
-    public void AskForCut() => _wantCut.Add(_self);
+    public void AskForCut() => _nodes.WantsCut.Note(_self, true);
 
     /// <summary>Whether the node of one of a group's members has asked for that in this round.</summary>
     public bool IsCutWanted(Raft leader) =>
-        _wantCut.Count > 0 && leader.Configuration.Members.Any(member => _wantCut.Contains(_nodeOf(member.Id)));
+        leader.Configuration.Members.Any(member => _nodes.WantsCut[member.Id] is not null);
 
     public string? OnMessage(in Frame message, Hello sender)
     {
         if (DiskReport.Read(message) is not { } report)
             return $"{sender.From} sent a malformed report of {message.Body.Length} bytes";
-        if (!_reports.TryKeep(sender.From, new ReceivedReport(report, Voters.EndedBytes), _interval))
+        if (!_nodes.Disk.Note(sender.From, (report, Voters.EndedBytes), _interval))
             return null;
         if (report.WantsCut)
-            _wantCut.Add(sender.From);
+            _nodes.WantsCut.Note(sender.From, true);
         Voters.FollowLeaders();
         return null;
     }
@@ -188,7 +184,7 @@ internal sealed class DiskManager : IRpcService, IDisposable
         SendReport();
         Account.EndRound();
         Checked?.Invoke();
-        _wantCut.Clear();
+        _nodes.WantsCut.Clear();
     }
 
     /// <summary>A follower whose log waits sends no answer, so it may have no link for its report.</summary>
@@ -207,10 +203,16 @@ internal sealed class DiskManager : IRpcService, IDisposable
             SendReport();
     }
 
+    /// <summary>Uses the links that Raft has opened, so each leader hears its followers, and they hear it.</summary>
     private void SendReport()
     {
-        if (!_isDisposed)
-            _reports.Send(Own.Report() is { } own ? WithGroups(own) : null);
+        if (_isDisposed)
+            return;
+        var report = Own.Report() is { } own ? WithGroups(own) : null;
+        // A node that knows nothing of its disk takes its last report back.
+        if (report is not null || Voters.Reported is not null)
+            _links.Send(report ?? new DiskReport(DiskBalance.Unknown, DiskShortage.None));
+        Voters.Reported = report?.Shortage;
     }
 
     private DiskReport WithGroups(DiskReport own)
@@ -221,7 +223,7 @@ internal sealed class DiskManager : IRpcService, IDisposable
             GroupsWithSpace = GroupsOf(replica => Voters.LeadsWithSpace(replica, hasOwnSpace)),
             WaitingGroups = GroupsOf(replica => replica.Disk.CannotReceive),
             PausedGroups = GroupsOf(replica => replica.Disk.IsPaused),
-            WantsCut = _wantCut.Contains(_self),
+            WantsCut = _nodes.WantsCut[_self] is not null,
         };
 
         GroupId[] GroupsOf(Func<IReplica, bool> counts) =>

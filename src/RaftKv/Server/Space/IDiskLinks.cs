@@ -6,9 +6,6 @@ namespace RaftKv.Server;
 /// <summary>The links that carry a node's <see cref="DiskReport"/>. Raft has opened them.</summary>
 internal interface IDiskLinks
 {
-    /// <summary>Whether there is a link to a node.</summary>
-    bool HasLinkTo(NodeId node);
-
     /// <summary>Opens a link to the leader of a follower.</summary>
     void DialLeader(Raft raft);
 

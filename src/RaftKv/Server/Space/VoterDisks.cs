@@ -11,7 +11,7 @@ namespace RaftKv.Server;
 /// </summary>
 internal sealed class VoterDisks(
     IReadOnlyDictionary<GroupId, IReplica> groups, Func<NodeId, NodeId> nodeOf, DiskAccount account, DiskMonitor own,
-    DiskReports reports)
+    NodeColumns nodes)
 {
     /// <summary>A write takes space in the log, in the next snapshot, and perhaps in a scratch file.</summary>
     private const int CopiesOfWrite = 3;
@@ -36,14 +36,14 @@ internal sealed class VoterDisks(
         Log = LogShortage.Full,
     };
 
-    /// <summary>The rounds for which each follower has answered without a report.</summary>
-    private Dictionary<NodeId, int> _unreportedRounds = [];
-
     /// <summary>The bytes of all writes that this node has admitted.</summary>
     private long _admittedBytes;
 
     /// <summary>The part of those that has its outcome.</summary>
     public long EndedBytes { get; private set; }
+
+    /// <summary>The shortage in the last report of this node; <see langword="null"/> if it sends none.</summary>
+    public DiskShortage? Reported { get; set; }
 
     /// <summary>Counts a write from its proposal on, because no report has it yet.</summary>
     public void Admit(long bytes)
@@ -101,7 +101,7 @@ internal sealed class VoterDisks(
     public bool LacksSpace(NodeId replica) => ReportOf(replica)?.Shortage >= DiskShortage.Recent;
 
     /// <summary>The last report of another replica's node; <see langword="null"/> if there is no recent one.</summary>
-    public DiskReport? ReportOf(NodeId replica) => reports.Of(nodeOf(replica))?.Report;
+    public DiskReport? ReportOf(NodeId replica) => nodes.Disk[replica]?.Value.Report;
 
     /// <summary>Whether a leader can commit no command, because it needs a full log in place of a silent one.</summary>
     public bool NeedsSilentVoter(Raft leader) =>
@@ -205,12 +205,12 @@ internal sealed class VoterDisks(
     {
         if (voter != leader.Id)
         {
-            return reports.Of(nodeOf(voter)) is { } received
+            return nodes.Disk[voter]?.Value is { } received
                 ? Covers(received.Report.SurplusBytes, received.EndedBytes)
                 : SeemsToHaveSpace(voter);
         }
 
-        var isAmple = account.IsAmple && reports.Reported is null or DiskShortage.None;
+        var isAmple = account.IsAmple && Reported is null or DiskShortage.None;
         return isAmple || Covers(own.SurplusBytes, EndedBytes);
     }
 
@@ -220,7 +220,7 @@ internal sealed class VoterDisks(
     /// </summary>
     private bool SeemsToHaveSpace(NodeId voter)
     {
-        if (account.IsAmple || _unreportedRounds.GetValueOrDefault(nodeOf(voter)) >= RoundsForFirstReport)
+        if (account.IsAmple || nodes.RoundsWithoutDisk[voter]?.Value >= RoundsForFirstReport)
             return true;
         var balance = account.Balance;
         return Covers(own.SurplusBytes - balance.ReserveBytes - balance.MarginBytes, EndedBytes);
@@ -234,8 +234,10 @@ internal sealed class VoterDisks(
             from follower in replica.Raft.Followers
             where ReportOf(follower.Id) is null && IsPresent(replica.Raft, follower.Id)
             select nodeOf(follower.Id);
-        _unreportedRounds = unreported.Distinct()
-            .ToDictionary(each => each, each => _unreportedRounds.GetValueOrDefault(each) + 1);
+        var counted = unreported.Distinct().Select(each => (each, nodes.RoundsWithoutDisk[each]?.Value ?? 0)).ToArray();
+        nodes.RoundsWithoutDisk.Clear();
+        foreach (var (node, rounds) in counted)
+            nodes.RoundsWithoutDisk.Note(node, rounds + 1);
     }
 
     /// <summary>Whether a surplus is left after the writes that were admitted since it was measured.</summary>
@@ -259,16 +261,3 @@ internal sealed class VoterDisks(
         }
     }
 }
-
-/// <summary>Why a group may not grow.</summary>
-/// <param name="Member">The node that is shortest of space.</param>
-/// <param name="Shortage">
-/// The shortage that no majority escapes. It is none if the next reports, or an absent voter, may bring space.
-/// </param>
-/// <param name="LackingBytes">By how much the states must shrink, so that a majority gets space.</param>
-/// <param name="Log">The shortage of the logs that no majority escapes.</param>
-/// <param name="CanLogRefusal">Whether a majority answers now, and has room in its logs for a refusal.</param>
-/// <param name="CanCommit">Whether a majority answers now, and has logs that are not full.</param>
-internal readonly record struct DiskVerdict(
-    NodeId Member, DiskShortage Shortage, long LackingBytes, LogShortage Log, bool CanLogRefusal = false,
-    bool CanCommit = false);

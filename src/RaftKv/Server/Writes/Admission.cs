@@ -3,13 +3,12 @@ using RaftKv.KeyValue;
 
 namespace RaftKv.Server;
 
-/// <summary>The verdict of <see cref="WriteAdmission"/>: a command for the log, or the answer Busy.</summary>
-/// <param name="Command">The command to propose; <see langword="null"/> if the client gets <see cref="Busy"/>.</param>
-internal readonly record struct Admission(KvCommand? Command)
-{
-    /// <summary>The answer that tells the client to retry.</summary>
-    public KvReply? Busy { get; init; }
+/// <summary>The verdict of <see cref="WriteAdmission"/>: a write for the log, or the answer Busy.</summary>
+internal union Admission(AdmittedWrite, KvReply);
 
+/// <summary>A command to propose, with what the leader has found out about it.</summary>
+internal sealed record AdmittedWrite(KvCommand Command)
+{
     /// <summary>What is full, if the replicas may refuse the command for that.</summary>
     public FullResource? Full { get; init; }
 

@@ -45,6 +45,9 @@ internal sealed class ApplyLagMonitor
 
     private Raft Raft => _replica.Raft;
 
+    /// <summary>The age of the present race at which each voter has reported the entry as applied.</summary>
+    private MemberColumn<TimeSpan> Times => _replica.Members.ApplyTime;
+
     /// <summary>The measurement, as long as this leader has not applied its entry.</summary>
     private Measurement? Current =>
         _replica.Applied < _measurement?.Index && Raft.Role == Role.Leader && Raft.Term == _measurement.Term
@@ -81,17 +84,19 @@ internal sealed class ApplyLagMonitor
 
     private void Compare(Measurement measurement)
     {
+        if (measurement.Race is null)
+            Times.Clear();
         var race = measurement.Race ??= new Race(measurement.Index, _time.GetTimestamp());
         var age = _time.GetElapsedTime(race.Timestamp);
         // Each question opens a connection, so they get rarer while a long command runs on all members.
         if (age >= _limit / 2 && age >= 2 * race.AskedAtAge)
         {
             race.AskedAtAge = age;
-            foreach (var voter in Raft.Configuration.Members.Where(member => IsRunner(member, race)))
+            foreach (var voter in Raft.Configuration.Members.Where(IsRunner))
                 _replica.Background.Run(_ => AskAsync(voter, race));
         }
 
-        if (race.Times.Count == 0)
+        if (!Times.Members.Any())
             return;
         var isStalled = _time.GetElapsedTime(_progress!.Value.Timestamp) >= StallInTimeouts * _limit;
         var cause = isStalled ? HandOverCause.AppliesNothing : HandOverCause.AppliesSlowly;
@@ -100,17 +105,18 @@ internal sealed class ApplyLagMonitor
         measurement.Race = null;
         _replica.Notices.AppliesSlowly(successor, measurement.Index, AgeOf(measurement));
 
-        bool IsFaster(NodeId voter) => race.Times.TryGetValue(voter, out var itsTime) && age >= 2 * itsTime;
+        bool IsFaster(NodeId voter) => age >= 2 * Times[voter]?.Value;
     }
 
-    private bool IsRunner(Member member, Race race) =>
-        member.Id != Raft.Id && member.Role == MemberRole.Voter && !race.Times.ContainsKey(member.Id);
+    private bool IsRunner(Member member) =>
+        member.Id != Raft.Id && member.Role == MemberRole.Voter && Times[member.Id] is null;
 
     private async Task AskAsync(Member voter, Race race)
     {
         var status = await _channels.AskStatusAsync(voter, Raft.Options.MemberCallTimeout);
-        if (status is not null && status.Id == voter.Id && status.Applied >= race.Index)
-            race.Times.TryAdd(voter.Id, _time.GetElapsedTime(race.Timestamp));
+        var isOpen = ReferenceEquals(race, _measurement?.Race) && Times[voter.Id] is null;
+        if (isOpen && status is not null && status.Id == voter.Id && status.Applied >= race.Index)
+            Times.Note(voter.Id, _time.GetElapsedTime(race.Timestamp));
     }
 
     /// <summary>An entry that the leader of a term had committed, but not applied, at a time.</summary>
@@ -124,8 +130,5 @@ internal sealed class ApplyLagMonitor
     {
         /// <summary>The age of the race when the voters were last asked.</summary>
         public TimeSpan AskedAtAge { get; set; }
-
-        /// <summary>The age of the race at which each voter has reported the entry as applied.</summary>
-        public Dictionary<NodeId, TimeSpan> Times { get; } = [];
     }
 }

@@ -22,47 +22,40 @@ internal sealed class GrowthCeiling(
 
     private bool HasAlarms => machine.HistoryCounts && machine.HasHistory;
 
-    /// <summary>
-    /// Lifts the quota from what etcd accepts in a full store: deletions that return values, and changes of the users.
-    /// The replicas would refuse them in a store that is larger than its quota, as after a restore.
-    /// </summary>
-    public static KvCommand WithoutNeedlessQuota(KvCommand command)
-    {
-        var request = command.Request;
-        var isExempt = request.Key.IsInternal || (request.IsOfEtcd && request.MayFind);
-        return isExempt && command.Limits.MaxStoreBytes > 0 && KvAlarms.CostOf(request) == 0
-            ? WithQuota(command, 0)
-            : command;
-    }
-
     /// <summary>Estimates what a request adds; nothing for the requests that a full store accepts.</summary>
     public StoreSize CostOf(KvRequest request) =>
         settings.IsController ? default : new(KvAlarms.CostOf(request), memory.CostOf(request));
 
-    /// <summary>Changes a write that exceeds the ceiling, so that the replicas let it add nothing.</summary>
-    /// <returns><see langword="null"/> if it must wait, because the writes in progress may reach the ceiling.</returns>
-    public Admission? Judge(Admission write)
+    /// <summary>Adds what the leader knows of the alarms and of the quota.</summary>
+    public WriteFacts Describe(in WriteFacts write) => write with
     {
-        var cost = write.Cost;
-        // The replicas check any quota that does not count the history.
-        if (HasAlarms && settings.Limits.MaxStoreBytes is > 0 and var quota && cost.QuotaBytes > 0
-            && machine.UsedBytes + cost.QuotaBytes > quota)
-            return write with { Full = new(KvResource.Quota, self), RaisesAlarm = true };
-        // A full store still accepts what adds nothing, such as a deletion.
-        if (cost.HeapBytes == 0)
-            return write;
+        HasAlarm = machine.Alarms.Raised.Count > 0,
+        FreeInQuota = HasAlarms && settings.Limits.MaxStoreBytes is > 0 and var most ? most - machine.UsedBytes : null,
+    };
 
-        var free = Free();
+    /// <summary>Adds the room on the nodes. For a write that fits, a shard may tell them of its growth.</summary>
+    public WriteFacts Measure(in WriteFacts write)
+    {
+        var (cost, free) = (write.Cost, Free());
         if (free.HeapBytes > 0)
             _smallest = default;
-        if (cost.QuotaBytes > free.QuotaBytes)
-            write = write with { Command = WithLowerQuota(write.Command!, machine.MemoryBytes + free.QuotaBytes) };
-        if (cost.HeapBytes > free.HeapBytes)
-            return RefuseForMemory(write);
-        var mustWait = cost.QuotaBytes <= free.QuotaBytes
-            && (memory.Shard?.MustWait(memory.HoldsTwoStates) == true
-                || cost.HeapBytes + memory.PendingBytes > memory.FreeBytes);
-        return mustWait ? null : write;
+        var mayFill = cost.AtMost(free) == cost && (memory.Shard?.MustWait(memory.HoldsTwoStates) == true
+            || cost.HeapBytes + memory.PendingBytes > memory.FreeBytes);
+        return write with { Free = free, MayFillWithOthers = mayFill };
+    }
+
+    /// <summary>Changes a command that exceeds the ceiling, so that the replicas let it add nothing.</summary>
+    /// <returns><see langword="null"/> if it must wait, because the writes in progress may reach the ceiling.</returns>
+    public AdmittedWrite? Enforce(KvCommand command, GrowthVerdict verdict, in WriteFacts facts, long resultBytes)
+    {
+        var write = new AdmittedWrite(WithoutNeedlessQuota(command)) { Cost = facts.Cost, ResultBytes = resultBytes };
+        if (facts.Free is { QuotaBytes: var room } && facts.Cost.QuotaBytes > room)
+            write = write with { Command = WithLowerQuota(write.Command, machine.MemoryBytes + room) };
+        if (verdict == GrowthVerdict.FullQuota)
+            write = write with { Full = new(KvResource.Quota, self), RaisesAlarm = true };
+        if (verdict == GrowthVerdict.FullMemory)
+            write = RefuseForMemory(write);
+        return verdict == GrowthVerdict.BusyForWrites ? null : DecideBesideClass(write);
     }
 
     /// <summary>Counts a write from its proposal on, so that later writes do not get the same memory.</summary>
@@ -81,7 +74,7 @@ internal sealed class GrowthCeiling(
     }
 
     /// <summary>Adds to a refusal what is full, and where. The replicas know only that they had to refuse.</summary>
-    public KvResult Explain(in Admission write, in KvResult result)
+    public KvResult Explain(AdmittedWrite write, in KvResult result)
     {
         if (result.Refusal is not { Reason: KvReason.StoreFull or KvReason.NoSpace } refusal)
             return result;
@@ -103,11 +96,45 @@ internal sealed class GrowthCeiling(
         };
     }
 
+    /// <summary>
+    /// Lifts the quota from what etcd accepts in a full store: deletions that return values, and changes of the users.
+    /// The replicas would refuse them in a store that is larger than its quota, as after a restore.
+    /// </summary>
+    private static KvCommand WithoutNeedlessQuota(KvCommand command)
+    {
+        var request = command.Request;
+        var isExempt = request.Key.IsInternal || (request.IsOfEtcd && request.MayFind);
+        return isExempt && command.Limits.MaxStoreBytes > 0 && KvAlarms.CostOf(request) == 0
+            ? WithQuota(command, 0)
+            : command;
+    }
+
     private static KvCommand WithQuota(KvCommand command, long bytes) =>
         command with { Limits = command.Limits with { MaxStoreBytes = bytes } };
 
     private static KvCommand WithLowerQuota(KvCommand command, long bytes) => WithQuota(
         command, Math.Clamp(bytes, 1, command.Limits.MaxStoreBytes is > 0 and var own ? own : long.MaxValue));
+
+    /// <summary>
+    /// Decides the quota in the place of a class's replicas. Their sessions may remember results with another
+    /// <see cref="Spelling"/>, so their sizes may differ by some bytes.
+    /// </summary>
+    /// <returns><see langword="null"/> if it must wait, because the writes in progress may reach the quota.</returns>
+    private AdmittedWrite? DecideBesideClass(AdmittedWrite write)
+    {
+        var command = write.Command;
+        if (machine.State.Class.Code is null || !machine.HasHistory || command.Limits.MaxStoreBytes == 0)
+            return write;
+        var room = command.Limits.MaxStoreBytes - machine.MemoryBytes;
+        if (command.Request.Traits.Cost == OperationCost.Value)
+            room += machine.State.Store.Find(command.Key)?.MemoryBytes ?? 0;
+        if (write.Cost.QuotaBytes == 0 || write.Cost.QuotaBytes + memory.PendingBytes <= room)
+            return write with { Command = WithQuota(command, 0) };
+        if (write.Cost.QuotaBytes <= room)
+            return null;
+        // No size is below this quota, so only a write that adds nothing passes. One that finds values never does.
+        return write with { Command = WithQuota(command, 1), Full = write.Full ?? new(KvResource.Quota, self) };
+    }
 
     /// <summary>How much the store may grow until one of its nodes is full.</summary>
     private StoreSize Free()
@@ -123,13 +150,13 @@ internal sealed class GrowthCeiling(
             memory.Shard?.Measure(replica.Applied, StoreSize.Of(machine));
     }
 
-    private Admission RefuseForMemory(Admission write)
+    private AdmittedWrite RefuseForMemory(AdmittedWrite write)
     {
         warnings.WarnFull();
         write = write with { Full = new(KvResource.Memory, memory.SmallestVoter.Member), RaisesAlarm = HasAlarms };
         if (HasAlarms)
             return write;
-        var command = write.Command!;
+        var command = write.Command;
         // No quota refuses a write that makes the store smaller.
         if (machine.HasHistory && memory.MayTradeLongValue(command.Request, hasWritesInProgress: replica.HasWaiting))
             return write with { Command = command with { Parts = command.Parts with { HasNoSpace = true } } };

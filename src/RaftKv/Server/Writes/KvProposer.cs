@@ -30,9 +30,9 @@ internal sealed class KvProposer(
             return refusals.Busy(RefusalCause.ApplyLag, "the leader is still applying earlier writes");
 
         command = stamper.Stamp(command);
-        var write = admission.Judge(command);
-        if (write.Command is null)
-            return write.Busy!;
+        var verdict = admission.Judge(command);
+        if (verdict is not AdmittedWrite write)
+            return (KvReply)verdict.Value!;
         if (write is { RaisesAlarm: true, Full.Node: var member })
             RaiseNoSpace(member);
 
@@ -72,7 +72,7 @@ internal sealed class KvProposer(
     /// <summary>Proposes the alarm at once, so that it precedes the write which it must refuse.</summary>
     private void RaiseNoSpace(NodeId member) => _noSpaceAlarm.Start(_ => RaiseAsync(KvAlarmKind.NoSpace, member));
 
-    private KvReply ReplyTo(in Admission write, in ProposalOutcome<KvResult> outcome)
+    private KvReply ReplyTo(AdmittedWrite write, in ProposalOutcome<KvResult> outcome)
     {
         if (outcome.Status == ProposalStatus.Busy)
             refusals.Add(replica.WhyBusy?.Cause ?? RefusalCause.WriteQueue);
@@ -80,7 +80,7 @@ internal sealed class KvProposer(
             return outcome.ToReply(referral);
         if (outcome.Result.Status == default)
             throw new InvariantViolationException(
-                "every command has a result", $"{write.Command!.Operation} was applied without one");
+                "every command has a result", $"{write.Command.Operation} was applied without one");
         var result = admission.Explain(write, outcome.Result);
         result = classMemory?.Explain(result) ?? result;
         warnings.WarnIfRefused(result);

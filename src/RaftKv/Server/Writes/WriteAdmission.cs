@@ -4,11 +4,7 @@ using RaftKv.Rpc;
 
 namespace RaftKv.Server;
 
-/// <summary>Decides on the leader whether the store has space for a write.</summary>
-/// <remarks>
-/// A shortage that passes by itself is local: the client gets Busy, and nothing enters the log. A full store is a final
-/// answer, so all replicas must agree on it. <see cref="GrowthCeiling"/> puts that answer into the log.
-/// </remarks>
+/// <summary>Gathers the facts about a write for the <see cref="GrowthPolicy"/>, and acts on its verdict.</summary>
 internal sealed class WriteAdmission(
     KvStateMachine machine, MemoryGuard memory, VoterHeaps heaps, GrowthCeiling ceiling, DiskGuard disks,
     RefusalCounts refusals)
@@ -18,39 +14,36 @@ internal sealed class WriteAdmission(
     /// <summary>Whether memory is reserved for writes in progress.</summary>
     public bool HasReservations => memory.PendingBytes > 0 || _results.PendingBytes > 0;
 
-    /// <summary>Judges a command that has the leader's limits. The first rule that applies decides.</summary>
+    /// <summary>Judges a command that has the leader's limits.</summary>
     public Admission Judge(KvCommand command)
     {
         var request = command.Request;
         var cost = ceiling.CostOf(request);
-        if (cost.HeapBytes > 0 && heaps.JudgeWrite() is { } full)
-            return Busy(RefusalCause.FullHeap, $"the heap of {full.Name} is nearly full; see its log");
-
-        if (disks.Judge(request, cost.QuotaBytes) is var (answer, member))
-        {
-            if (answer == DiskAnswer.Wait)
-                return Busy(RefusalCause.FullDisk, $"the disk of {member.Name} is short of space; see its status");
-            var refused = new Admission(RefusedWrite.InPlaceOf(command)) { Full = new(KvResource.Disk, member) };
-            return answer == DiskAnswer.RefuseInLog ? refused : new(null) { Busy = RefuseAttempt(refused) };
-        }
-
         var resultBytes = request.IsReadOnly ? 0 : _results.CostOf(request);
-        if (_results.MustWait(command, resultBytes))
-            return Busy(RefusalCause.FullStore, "the results of earlier writes fill the memory");
-
-        var write = new Admission(GrowthCeiling.WithoutNeedlessQuota(command))
+        var facts = new WriteFacts(
+            cost, FullHeap: cost.HeapBytes > 0 ? heaps.JudgeWrite() : null,
+            ResultsFillMemory: _results.MustWait(command, resultBytes));
+        facts = ceiling.Describe(disks.Describe(request, facts));
+        if (cost.HeapBytes > 0 && !facts.HasAlarm && GrowthPolicy.Judge(facts) == GrowthVerdict.Admitted)
+            facts = ceiling.Measure(facts);
+        var verdict = GrowthPolicy.Judge(facts);
+        return verdict switch
         {
-            Cost = cost,
-            ResultBytes = resultBytes,
+            GrowthVerdict.BusyForHeap => refusals.Busy(
+                RefusalCause.FullHeap, $"the heap of {facts.FullHeap?.Name} is nearly full; see its log"),
+            GrowthVerdict.BusyForDisk => refusals.Busy(
+                RefusalCause.FullDisk, $"the disk of {facts.Disks?.Member.Name} is short of space; see its status"),
+            GrowthVerdict.FullDisk => RefuseForDisk(command, facts),
+            GrowthVerdict.FullLog => RefuseAttempt(RefuseForDisk(command, facts)),
+            GrowthVerdict.BusyForResults =>
+                refusals.Busy(RefusalCause.FullStore, "the results of earlier writes fill the memory"),
+            _ when ceiling.Enforce(command, verdict, facts, resultBytes) is { } write => write,
+            _ => refusals.Busy(RefusalCause.FullStore, "the writes in progress may fill the store"),
         };
-        // While an alarm is raised, the replicas refuse every write by themselves.
-        if (machine.Alarms.Raised.Count > 0)
-            return write;
-        return ceiling.Judge(write) ?? Busy(RefusalCause.FullStore, "the writes in progress may fill the store");
     }
 
     /// <summary>Counts a write from its proposal on, so that later writes do not get the same memory.</summary>
-    public void Reserve(in Admission write)
+    public void Reserve(AdmittedWrite write)
     {
         ceiling.Reserve(write.Cost);
         _results.PendingBytes += write.ResultBytes;
@@ -58,7 +51,7 @@ internal sealed class WriteAdmission(
     }
 
     /// <summary>Ends the reservation of a write that has its outcome.</summary>
-    public void Release(in Admission write)
+    public void Release(AdmittedWrite write)
     {
         ceiling.Release(write.Cost);
         _results.PendingBytes -= write.ResultBytes;
@@ -69,17 +62,18 @@ internal sealed class WriteAdmission(
     }
 
     /// <inheritdoc cref="GrowthCeiling.Explain"/>
-    public KvResult Explain(in Admission write, in KvResult result) => ceiling.Explain(write, result);
+    public KvResult Explain(AdmittedWrite write, in KvResult result) => ceiling.Explain(write, result);
 
     /// <summary>
     /// Refuses one attempt of a write for a full disk, when the log has no room for the refusal. The answer is Busy,
     /// because an earlier attempt may still be applied.
     /// </summary>
-    public KvReply RefuseAttempt(in Admission write)
+    public KvReply RefuseAttempt(AdmittedWrite write)
     {
         refusals.Add(RefusalCause.FullDisk);
         return new KvReply(Explain(write, new KvResult(KvStatus.Busy) { Refusal = KvRefusal.OutOfSpace }));
     }
 
-    private Admission Busy(RefusalCause cause, string detail) => new(null) { Busy = refusals.Busy(cause, detail) };
+    private static AdmittedWrite RefuseForDisk(KvCommand command, in WriteFacts facts) =>
+        new(RefusedWrite.InPlaceOf(command)) { Full = new(KvResource.Disk, facts.Disks!.Value.Member) };
 }

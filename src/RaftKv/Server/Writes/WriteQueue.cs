@@ -22,7 +22,9 @@ internal sealed class WriteQueue
     private static readonly KvReply _stopped = new(KvStatus.NotLeader, "the server has stopped");
     private static readonly KvReply _usersChanged = new(KvStatus.Busy, "the permissions must be checked again");
 
-    private readonly RaftNode _node;
+    private readonly MemoryAccount _memory;
+    private readonly RefusalCounts _refusals;
+    private readonly TimeProvider _time;
     private readonly Replica<KvResult> _replica;
     private readonly LinkWindow _window;
     private readonly ProposalWindow _room;
@@ -34,14 +36,15 @@ internal sealed class WriteQueue
     private bool _isServing;
 
     public WriteQueue(
-        RaftNode node, Replica<KvResult> replica, LinkWindow window, ProposalWindow room, Func<IClientAccess?> access)
+        Replica<KvResult> replica, LinkWindow window, ProposalWindow room, MemoryAccount memory, RefusalCounts refusals,
+        TimeProvider time, Func<IClientAccess?> access)
     {
-        _node = node;
+        (_memory, _refusals, _time) = (memory, refusals, time);
         _replica = replica;
         _window = window;
         _room = room;
         _access = access;
-        _lanes = [.. Enum.GetValues<WriteLane>().Select(_ => new Lane(node.Time))];
+        _lanes = [.. Enum.GetValues<WriteLane>().Select(_ => new Lane(time))];
         _warnings = new BacklogWarnings(replica.Raft, replica.Notices);
         replica.Notices.LeaderTurnEnded += Observe;
     }
@@ -49,7 +52,7 @@ internal sealed class WriteQueue
     /// <summary>The number of waiting writes.</summary>
     public int Count { get; private set; }
 
-    private long Now => _node.Time.GetElapsedTime(0).Ticks;
+    private long Now => _time.GetElapsedTime(0).Ticks;
 
     private int VersionOfUsers => _access()?.Version ?? 0;
 
@@ -67,7 +70,7 @@ internal sealed class WriteQueue
         DropAbandoned();
         var lane = _lanes[(int)write.Lane];
         if (!TryReserve(lane, write))
-            return new(_node.Rpc.RefusalCounts.Busy(RefusalCause.WriteQueue, "too many writes wait for the log"));
+            return new(_refusals.Busy(RefusalCause.WriteQueue, "too many writes wait for the log"));
         Add(lane, write);
         Moments.Reach(Moment.WriteWaits);
         if (!_isServing)
@@ -88,7 +91,7 @@ internal sealed class WriteQueue
             return true;
         var options = _replica.Raft.Options;
         if (lane.MemoryBytes >= Math.Max(options.Sizes.LeastLaneBytes, options.MaxUncommittedBytes)
-            || !_node.Memory.TryAdd(MemoryUse.Requests, bytes, isSmall: write.Lane != WriteLane.Large))
+            || !_memory.TryAdd(MemoryUse.Requests, bytes, isSmall: write.Lane != WriteLane.Large))
             return false;
         lane.MemoryBytes += bytes;
         return true;
@@ -99,7 +102,7 @@ internal sealed class WriteQueue
     {
         var earlier = write.Key is { } known ? _places.GetValueOrDefault(known) : null;
         var place = earlier?.List == lane.Writes ? lane.Writes.AddAfter(earlier, write) : lane.Writes.AddLast(write);
-        write.QueuedAt = _node.Time.GetTimestamp();
+        write.QueuedAt = _time.GetTimestamp();
         Count++;
         var replaced = earlier is null ? null : Remove(earlier);
         if (write.Key is { } key)
@@ -113,7 +116,7 @@ internal sealed class WriteQueue
         var lane = _lanes[(int)write.Lane];
         lane.Writes.Remove(place);
         lane.MemoryBytes -= write.MemoryBytes;
-        _node.Memory.Add(MemoryUse.Requests, -write.MemoryBytes);
+        _memory.Add(MemoryUse.Requests, -write.MemoryBytes);
         if (write.Key is { } key)
             _places.Remove(key);
         Count--;

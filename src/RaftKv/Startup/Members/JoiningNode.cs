@@ -41,18 +41,18 @@ internal sealed partial class JoiningNode
 
     private bool KnowsNoCluster => _life.Durable is { Founding: 0 };
 
-    /// <summary>Guards a node that has just started, if it has no data.</summary>
-    public static void Guard(RaftNode node, IReplica replica, StoreNodeOptions options, ILogger log)
+    /// <summary>Begins to guard a node that has just started; <see langword="null"/> if it has data.</summary>
+    public static JoiningNode? Start(RaftNode node, IReplica replica, StoreNodeOptions options, ILogger log)
     {
         if (node is not { Founding: 0, Incarnations.OfFirstGroup: { } life } || !replica.Raft.IsBlank)
-            return;
+            return null;
         var joining = new JoiningNode(node, replica, life, options, log);
-        node.Identity.MayJoin = joining.MayJoin;
         joining.AskNamedMembers();
+        return joining;
     }
 
     /// <summary>A message that may not pass counts as lost. The leader repeats it with its next heartbeat.</summary>
-    private bool MayJoin(string caller, ulong founding, ulong incarnation)
+    public bool MayJoin(string caller, ulong founding, ulong incarnation)
     {
         if (_life.Durable is not { } stored)
             return false;

@@ -109,7 +109,7 @@ internal sealed partial class MemberPublisher : IDisposable
     {
         // The vote comes in one step with the note, so no voter that has joined can lose its data unnoticed.
         var asksForVote = self.Role == MemberRole.Learner && MemberProfile.Of(self) is { AwaitsVote: true };
-        var change = new MemberChange(asksForVote ? MemberChangeKind.Promote : MemberChange.Annotate, self.Id);
+        var change = new MemberChange(asksForVote ? MemberChangeKind.Promote : MemberChangeKind.Annotate, self.Id);
         change = change with { Note = _note };
         if (Raft.Configuration.Members.Count == 1)
         {

@@ -11,7 +11,7 @@ internal static partial class OwnFiles
     private const string Data = @"wal-[0-9]{16}\.log|snapshot-([0-9]{10}-)?[0-9]{19}-[0-9]{19}(-changes)?";
 
     private const string Small = $"{LayoutFile.Name}|{IncarnationFile.Name}|{StopFile.Name}|{PromiseFile.Name}"
-        + $"|{FingerprintFile.Name}|{SuspectFile.Prefix}[0-9]+|log-directory|log-stage|owner|stage";
+        + $"|{FingerprintFile.Name}|{RuntimeFile.Name}|{SuspectFile.Prefix}[0-9]+|log-directory|log-stage|owner|stage";
 
     private const string OfSalvage = "damaged-[0-9]+-";
 

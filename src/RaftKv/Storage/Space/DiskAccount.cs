@@ -57,9 +57,6 @@ internal sealed class DiskAccount(long segmentBytes, NodePlatform? platform = nu
     /// <summary>Whether no rule can apply before the next measurement, so that nobody needs the balance.</summary>
     public bool IsAmple => _freeBytes > _ampleBytes && !(_freeLogBytes < AmpleSegments * segmentBytes);
 
-    /// <summary>The free space in the data directory while it <see cref="IsAmple"/>, and otherwise 0.</summary>
-    public long AmpleFreeBytes() => IsAmple ? _freeBytes : 0;
-
     /// <summary>The space that blank segments have taken, but not written yet. The disk still calls it free.</summary>
     public long UnwrittenLogBytes { get; set; }
 

@@ -18,9 +18,6 @@ internal sealed class LeaderBalance : IDisposable
     private readonly Func<NodeId, NodeId> _nodeOf;
     private readonly Func<GroupId, MemberChannels> _channelsOf;
     private readonly ITimer _timer;
-
-    // The successors whose priority was too low when they were asked last.
-    private readonly HashSet<(GroupId Group, NodeId Successor)> _unwanted = [];
     private bool _isDisposed;
 
     public LeaderBalance(
@@ -64,7 +61,8 @@ internal sealed class LeaderBalance : IDisposable
     /// <returns><see langword="null"/> if the leaders are spread evenly.</returns>
     private async Task<HandOver?> ChooseAsync()
     {
-        _unwanted.RemoveWhere(each => _groups.GetValueOrDefault(each.Group)?.Raft.Role != Role.Leader);
+        foreach (var replica in _groups.Values.Where(replica => replica.Raft.Role != Role.Leader))
+            replica.Members.LowPriority.Clear();
         var questions = Candidates().Select(each => (Candidate: each, Answer: AskAsync(each))).ToArray();
         var counts = new Dictionary<HandOver, (int All, int Led)>();
         foreach (var (candidate, answer) in questions)
@@ -79,20 +77,17 @@ internal sealed class LeaderBalance : IDisposable
             .MinBy(each => Math.Max(counts[each].Led, SharedGroupsLedBy(each.Node)));
     }
 
-    private bool HasPriority(HandOver candidate, ServerStatus successor)
+    private static bool HasPriority(HandOver candidate, ServerStatus successor)
     {
         var hasPriority = successor.ElectionPriority >= candidate.Replica.Raft.Options.ElectionPriority;
-        if (hasPriority)
-            _unwanted.Remove((candidate.Group, candidate.Successor));
-        else
-            _unwanted.Add((candidate.Group, candidate.Successor));
+        candidate.Replica.Members.LowPriority.Note(candidate.Successor, !hasPriority);
         return hasPriority;
     }
 
     /// <summary>One possible hand-over for each node that may lead too few groups.</summary>
     /// <remarks>A node may have another priority in each group, so the next round asks about the next group.</remarks>
     private IEnumerable<HandOver> Candidates() => Possible()
-        .OrderBy(each => _unwanted.Contains((each.Group, each.Successor)))
+        .OrderBy(each => each.Replica.Members.LowPriority[each.Successor] is { Value: true })
         .DistinctBy(each => each.Node)
         .Where(each => MayLeadTooFew(each.Node));
 

@@ -4,10 +4,10 @@ using RaftKv.KeyValue;
 namespace RaftKv.Server;
 
 /// <summary>A transfer of the leadership that a client has asked for, with the election that ends it.</summary>
-/// <param name="node">The node.</param>
+/// <param name="referral">Sends the client to the leader.</param>
 /// <param name="replica">The replica that the client takes for the leader.</param>
 /// <param name="successor">The new leader; none: the leader chooses a voter.</param>
-internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId successor)
+internal sealed class RequestedTransfer(Referral referral, IReplica replica, NodeId successor)
 {
     /// <summary>The election timeouts for the successor's election, and for the next one if it loses.</summary>
     private const int TimeoutsForElection = 4;
@@ -15,7 +15,7 @@ internal sealed class RequestedTransfer(RaftNode node, IReplica replica, NodeId 
     public async Task<KvReply> RunAsync() => await replica.TransferAsync(successor) switch
     {
         TransferStatus.Done => Judge(await WaitForLeaderAsync()),
-        TransferStatus.NotLeader => new Referral(node, replica).To(replica.Raft.Leader),
+        TransferStatus.NotLeader => referral.To(replica.Raft.Leader),
         TransferStatus.NoVoter => new KvReply(KvStatus.Rejected, WhyNoVoter()),
         TransferStatus.TimedOut => new KvReply(
             KvStatus.Rejected,

@@ -10,26 +10,21 @@ namespace RaftKv.Server;
 /// certificates believes a caller that says it is a member, as etcd's peer port does.
 /// </summary>
 /// <param name="clients">The permissions of the groups.</param>
-/// <param name="hasOldMember">Whether a member is connected whose own clients cannot say that they are members.</param>
-internal sealed class CallerCheck(NodeAccess clients, Func<bool> hasOldMember)
+internal sealed class CallerCheck(NodeAccess clients)
 {
     /// <summary>Compares a password with its hash, off the loop; <see langword="null"/>: this node cannot.</summary>
     public Func<string, Password?, CancellationToken, Task<bool>>? MatchesPassword { get; set; }
 
     /// <summary>Whether a caller may do everything in a group, as a member may.</summary>
     public bool IsExempt(GroupId group, RpcReply caller) => caller.IsToMember
-        && (!caller.IsUnproven || caller.IsLastKnownRoot || !clients.HasUsers(group)
-            || (caller.MayBeInOldMember && hasOldMember()));
+        && (!caller.IsUnproven || caller.IsLastKnownRoot || !clients.HasUsers(group));
 
     /// <summary>Checks the password of a caller that has given one. Call it before each request.</summary>
     /// <returns>The answer to a caller that gets no further here; otherwise <see langword="null"/>.</returns>
     public async ValueTask<KvReply?> LogInAsync(GroupId group, RpcReply caller, Raft raft, Referral referral)
     {
-        if ((caller.Login is null && !caller.MayBeInOldMember) || IsExempt(group, caller))
+        if (caller.Login?.Login is not { } login || IsExempt(group, caller))
             return null;
-        // Only the leader is connected to all members that run.
-        if (caller.Login?.Login is not { } login)
-            return raft.Role == Consensus.Role.Leader ? null : referral.To(raft.Leader);
         if (clients.Of(group) is not { HasUsers: true, ChecksPasswords: true } users)
             return null;
         if (MatchesPassword is not { } matches)

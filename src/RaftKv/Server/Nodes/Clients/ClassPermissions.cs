@@ -27,8 +27,7 @@ internal sealed class ClassPermissions(IReadOnlyDictionary<string, ClassPermissi
     /// <summary>The answer to a caller that may not ask this; <see langword="null"/> if it may.</summary>
     public KvReply? RefusalOf(AdministrationRequest request, RpcReply caller)
     {
-        var onlyLooks = request is StatusRequest or MembershipRequest { Changes.Count: 0 };
-        var needed = onlyLooks ? ClassPermission.Query : ClassPermission.Administer;
+        var needed = request.IsRestricted ? ClassPermission.Administer : ClassPermission.Query;
         return caller.IsToMember || PermissionOf(caller.ClientName) >= needed
             ? null
             : new KvReply(KvStatus.Rejected, WhyDenied(caller.ClientName));

@@ -21,6 +21,9 @@ internal sealed class HealthCheck(TimeProvider time, string? whileWaiting, Func<
     /// <summary>How long a caller waits for the result.</summary>
     public TimeSpan LongestWait { get; init; } = Timeout;
 
+    /// <summary>The problem of a run that is overdue. Reading it begins no run.</summary>
+    public string? Stall => _isRunning && _result!.Task.IsCompleted ? Overdue() : null;
+
     /// <summary>Formats how long something has lasted.</summary>
     public static string For(string what, TimeSpan duration) =>
         string.Create(CultureInfo.InvariantCulture, $"{what} for {duration.TotalSeconds:0.0} s");

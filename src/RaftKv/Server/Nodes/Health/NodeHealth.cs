@@ -19,11 +19,12 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>The name of the check that fails while others refuse the node's certificate.</summary>
     public const string Certificates = "certificate";
 
+    /// <summary>The fault of a store that refuses writes for its quota or memory.</summary>
+    public const string StoreIsFull =
+        "the store is full: keys and history have reached the quota or filled the memory; delete keys";
+
     private const string DisksAreFull =
         "the store is full: no majority of its voters has disk space for more data; enlarge the disks, or delete keys";
-
-    private const string StoreIsFull =
-        "the store is full: keys and history have reached the quota or filled the memory; delete keys";
 
     private readonly RaftNode _node;
     private readonly DiskProbe _probe;
@@ -31,6 +32,7 @@ internal sealed class NodeHealth : IDisposable
     private readonly List<(string Check, Func<string?> Fault)> _rules = [];
     private readonly HashSet<string> _sharedChecks = [];
     private readonly List<Func<string?>> _warnings = [];
+    private readonly List<Func<string?>> _voterRules = [];
     private Dictionary<IReplica, ReplicaHealth> _replicas = [];
 
     public NodeHealth(RaftNode node)
@@ -38,7 +40,6 @@ internal sealed class NodeHealth : IDisposable
         (_node, _probe) = (node, new DiskProbe(node.Platform.Disk));
         _disk = new HealthCheck(node.Time, "a flush has not ended", _probe.RunAsync);
         AddWarning(() => Certificate()?.Warning(node.Time.GetUtcNow()));
-        AddWarning(() => RefusedCertificate());
         AddWarning(() => DiskFault is null ? Space.Own.Problem : null);
         Add("address", () => WrongOwnAddress() ?? WrongOtherAddress());
         Add(Certificates, () => Certificate()?.Fault(node.Time.GetUtcNow()));
@@ -55,9 +56,6 @@ internal sealed class NodeHealth : IDisposable
 
     /// <summary>Returns the first certificate to expire; <see langword="null"/> without TLS.</summary>
     public Func<CertificateExpiry?> Certificate { get; set; } = static () => null;
-
-    /// <summary>Returns why changed certificates are not in force; <see langword="null"/> if they are.</summary>
-    public Func<string?> RefusedCertificate { get; set; } = static () => null;
 
     /// <summary>Returns the alarms that are raised. Any thread may call it.</summary>
     public Func<IReadOnlyList<KvAlarm>> Alarms { get; set; } = static () => [];
@@ -85,15 +83,11 @@ internal sealed class NodeHealth : IDisposable
     /// <summary>Whether the node is ready only if this replica keeps up with its group.</summary>
     public Func<Raft, bool> Needs { get; set; } = static _ => true;
 
-    /// <summary>Returns why a rollout must not count on this voter; <see langword="null"/> if it may.</summary>
-    public Func<string?> VoterFault { get; set; } = static () => null;
-
     /// <summary>See <see cref="ServerStatus.Faults"/>.</summary>
     public IReadOnlyList<string> Faults =>
     [
         .. _rules.Where(rule => !_sharedChecks.Contains(rule.Check)).Select(rule => rule.Fault())
-            .Prepend(_node.Files.Loss).Append(DiskFault ?? (StoresOnFullDisks > 0 ? WhyStoreIsFull : null))
-            .OfType<string>(),
+            .Prepend(_node.Files.Loss).Append(DiskFault ?? _disk.Stall ?? WhyStoreIsFull).OfType<string>(),
         .. Alarms().DistinctBy(alarm => alarm.Kind).Select(alarm => $"{alarm.Refusal}"),
     ];
 
@@ -150,12 +144,15 @@ internal sealed class NodeHealth : IDisposable
         ]);
     }
 
+    /// <summary>Adds a rule that says why a rollout must not count on this voter.</summary>
+    public void AddVoterRule(Func<string?> fault) => _voterRules.Add(fault);
+
     /// <summary>Like <see cref="CheckAsync"/>, but the node must also vote in one of its groups.</summary>
     public async Task<HealthReport> CheckVoterAsync()
     {
         var report = await CheckAsync();
         var problem = Rafts.Any(raft => raft.Configuration.IsVoter(raft.Id))
-            ? VoterFault() ?? Space.RestartFault
+            ? _voterRules.Select(rule => rule()).FirstOrDefault(fault => fault is not null) ?? Space.RestartFault
             : "this node has no vote; add it to the cluster, or promote it if it is a learner";
         return new HealthReport([.. report.Results, new("voter", problem)]);
     }
@@ -190,7 +187,8 @@ internal sealed class NodeHealth : IDisposable
             .. from id in _node.Groups
                let replica = _node.Find(id)!
                where Needs(replica.Raft)
-               select _replicas.GetValueOrDefault(replica) ?? new ReplicaHealth(_node, id, replica),
+               select _replicas.GetValueOrDefault(replica) ?? new ReplicaHealth(
+                   _node.Options.Id, id, replica, _node.ChannelsOf(id), _node.Links, _node.Time, LongestWait),
         ];
         _replicas = needed.ToDictionary(health => health.Replica);
         return needed;

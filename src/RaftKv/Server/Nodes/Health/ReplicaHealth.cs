@@ -9,21 +9,26 @@ internal sealed class ReplicaHealth
         "this node has no data and no leader; add it with `client member add`, under a new id if it was a member";
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromMilliseconds(20);
-    private readonly RaftNode _node;
+    private readonly MemberChannels _channels;
+    private readonly PeerLinks _links;
+    private readonly TimeProvider _time;
+    private readonly NodeId _self;
     private readonly GroupId _group;
     private readonly HealthCheck _read;
     private readonly HealthCheck _commit;
     private readonly HealthCheck _data;
 
-    public ReplicaHealth(RaftNode node, GroupId group, IReplica replica)
+    public ReplicaHealth(
+        NodeId self, GroupId group, IReplica replica, MemberChannels channels, PeerLinks links, TimeProvider time,
+        TimeSpan longestWait)
     {
-        (_node, _group, Replica) = (node, group, replica);
+        (_self, _group, Replica, _channels, _links, _time) = (self, group, replica, channels, links, time);
         _read = Check("no majority has confirmed the leader, or this node lags behind it,", ReadAsync);
         _commit = Check("an entry of the log has waited for a majority", CommitAsync);
         _data = Check(null, AskLeaderAsync);
 
         HealthCheck Check(string? whileWaiting, Func<Task<string?>> ask) =>
-            new(node.Time, whileWaiting, ask) { LongestWait = node.Health.LongestWait };
+            new(time, whileWaiting, ask) { LongestWait = longestWait };
     }
 
     /// <summary>The replica that is checked.</summary>
@@ -62,7 +67,7 @@ internal sealed class ReplicaHealth
         var raft = Replica.Raft;
         var next = raft.CommitIndex.Next;
         while (raft.CommitIndex < next && raft.LastIndex >= next && !Replica.IsStopped)
-            await Task.Delay(_pollInterval, _node.Time);
+            await Task.Delay(_pollInterval, _time);
         return Replica.IsStopped ? "the node has stopped" : null;
     }
 
@@ -71,16 +76,16 @@ internal sealed class ReplicaHealth
     /// </summary>
     private async Task<string?> AskLeaderAsync()
     {
-        var (raft, options) = (Replica.Raft, _node.Options);
-        if (raft.Role == Role.Leader || _node.Links.AddressOf(raft.Leader, raft.Configuration) is not { } address)
+        var raft = Replica.Raft;
+        if (raft.Role == Role.Leader || _links.AddressOf(raft.Leader, raft.Configuration) is not { } address)
             return null;
-        if (_node.Links.RefusalOf(raft.Leader) is { } refusal)
+        if (_links.RefusalOf(raft.Leader) is { } refusal)
             return $"the leader refuses this node: {refusal}";
-        var leader = await new MemberChannels(_node, _group).AskStatusAsync(address, _data.LongestWait);
+        var leader = await _channels.AskStatusAsync(address, _data.LongestWait);
         // Without an answer, the node is still unhealthy by its failed read. The next check asks again.
         var followers = leader?.Followers ?? [];
         return followers.Any(follower => follower.Id == raft.Id && follower.HasLostData)
-            ? $"{options.Id.Name} {ReplicaNotices.LostData}"
+            ? $"{_self.Name} {ReplicaNotices.LostData}"
             : null;
     }
 }

@@ -1,5 +1,4 @@
 using RaftKv.Consensus;
-using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
@@ -12,7 +11,7 @@ namespace RaftKv.Server;
 /// A member is recorded only when its disk has the entry that proposed the incarnation. So a directory without that
 /// entry can be sure that a record stands for another directory.
 /// </remarks>
-internal sealed class FirstStarts(NodeIncarnation incarnation, PeerLinks links)
+internal sealed class FirstStarts(NodeIncarnation incarnation)
 {
     /// <summary>The letter in the first line of a note. A note of one line gives its member no name.</summary>
     public const string Mark = "r";
@@ -50,13 +49,10 @@ internal sealed class FirstStarts(NodeIncarnation incarnation, PeerLinks links)
         for (var i = 0; i < raft.Configuration.Members.Count; i++)
         {
             var member = raft.Configuration.Members[i];
-            // With a note, such a member would name another cluster id to etcd's clients than the others do.
-            if (links.VersionOf(member.Id) is > 0 and < ProtocolVersions.WithFirstStarts)
-                return null;
             isComplete &= member.Note is not null;
             var stored = member.Id == raft.Id ? raft.DurableIndex : raft.Follower(member.Id)?.Match;
             if (member.Note is null && stored >= _proof.Index)
-                (due ??= []).Add(new MemberChange(MemberChange.Annotate, member.Id) { Note = Mark });
+                (due ??= []).Add(new MemberChange(MemberChangeKind.Annotate, member.Id) { Note = Mark });
         }
 
         _complete = isComplete ? raft.Configuration : null;

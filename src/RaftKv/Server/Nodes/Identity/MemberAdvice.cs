@@ -20,6 +20,12 @@ internal sealed record MemberAdvice(string Directory, string Founders, string Re
         + "`raftkv client member add`.",
         "run `raftkv recover`");
 
+    /// <summary>A node that is only added as a member gets no shard.</summary>
+    public static MemberAdvice ForShards { get; } = ForServe with
+    {
+        Replace = "To replace it, start it with a new id and `serve --join`, and run `raftkv client shards replace`.",
+    };
+
     public static MemberAdvice ForProgram { get; } = new(
         "the directory", "first configuration",
         "To replace it, remove it from the members, start it with a new id and FirstStart.Joins, and add it.",

@@ -6,11 +6,12 @@ namespace RaftKv.Server;
 
 /// <summary>
 /// The cluster to which a node belongs, as its <see cref="Configuration.Founding"/>. A node with data belongs to the
-/// cluster that the data names. A blank node belongs to the first caller that passes <see cref="MayJoin"/>, and stores
+/// cluster that the data names. A blank node belongs to the first caller that passes its guard, and stores
 /// the fingerprint with the first entry or snapshot that it gets.
 /// </summary>
 /// <param name="replicas">The running replicas of the node.</param>
-internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
+/// <param name="mayJoin">The guard of a blank node.</param>
+internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas, JoinGuard mayJoin)
 {
     private ulong _stored;
     private ulong _adopted;
@@ -27,9 +28,6 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
 
     /// <summary>The fingerprint that other servers must have; 0 if it is unknown.</summary>
     public ulong Required => Stored != 0 ? _stored : _adopted;
-
-    /// <summary>Says whether a blank node may join a caller with this address, fingerprint and incarnation.</summary>
-    public Func<string, ulong, ulong, bool> MayJoin { get; set; } = static (_, _, _) => true;
 
     /// <summary>
     /// Notes whether the node has data, before any group is opened. Groups with different founders have different
@@ -104,7 +102,7 @@ internal sealed class NodeIdentity(IReadOnlyCollection<IReplica> replicas)
             return false;
         if (Required != 0)
             return true;
-        if (!MayJoin(sender.Address, sender.Founding, stamp.IsBound ? stamp.Incarnation : 0))
+        if (!mayJoin(sender.Address, sender.Founding, stamp.IsBound ? stamp.Incarnation : 0))
             return false;
         _adopted = sender.Founding;
         return true;

@@ -14,6 +14,9 @@ internal delegate string? ReceiveFromPeer(GroupId group, in Message message, Hel
 /// <param name="nodeOf">Returns the node of a replica.</param>
 internal sealed class ConsensusService(NodeId self, ReceiveFromPeer receive, Func<NodeId, NodeId> nodeOf) : IRpcService
 {
+    /// <summary>Gets the limit of each sender's heap.</summary>
+    public NodeColumns? Nodes { get; init; }
+
     /// <summary>Counts the bytes of the messages.</summary>
     public PeerLinks? Links { get; init; }
 
@@ -28,7 +31,8 @@ internal sealed class ConsensusService(NodeId self, ReceiveFromPeer receive, Fun
             return error;
         if (nodeOf(message.From) != sender.From || nodeOf(message.To) != self)
             return $"{sender.From} sent a message from {message.From} to {message.To}";
-        Links?.CountReceived(sender, Frame.HeaderBytes + frame.Body.Length);
+        Links?.CountReceived(sender.From, Frame.HeaderBytes + frame.Body.Length);
+        Nodes?.HeapLimit.Note(sender.From, sender.MemoryBytes);
         return receive(frame.Route.Group, message, sender, new IncarnationStamp(frame.Correlation));
     }
 }

@@ -10,7 +10,9 @@ namespace RaftKv.Server;
 /// No answer does not mean that a member is down: the connection may still be opening. A caller that must know asks
 /// <see cref="IsUp"/>, and then asks the member again.
 /// </remarks>
-internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembers
+internal sealed class MemberChannels(
+    GroupId group, IReadOnlyDictionary<GroupId, IReplica> groups, PeerLinks links, RaftNodeOptions options,
+    Func<RpcIdentity> asClient) : IOtherMembers
 {
     private const int LongRequestBytes = 4096;
     private const int ReportsPerTimeout = 4;
@@ -18,15 +20,15 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
     /// <summary>For how many timeouts a long request may travel, as long as it makes progress.</summary>
     private const int TimeoutsOfLongRequest = 100;
 
-    private KeptChannels Kept => node.Links.Channels;
+    private KeptChannels Kept => links.Channels;
 
     /// <summary>Whether Raft's link to a member works. If not, a further connection need not try.</summary>
-    public bool IsReachable(NodeId member) => node.Links.WhyUnreachable(member) is null;
+    public bool IsReachable(NodeId member) => links.WhyUnreachable(member) is null;
 
     /// <summary>Whether Raft hears a member. A follower hears only its leader.</summary>
     public bool IsUp(NodeId member)
     {
-        if (node.Find(group) is not { IsStopped: false, Raft: var raft } || !IsReachable(member))
+        if (groups.GetValueOrDefault(group) is not { IsStopped: false, Raft: var raft } || !IsReachable(member))
             return false;
         if (raft.Role != Role.Leader)
             return member == raft.Leader;
@@ -35,7 +37,7 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
     }
 
     /// <inheritdoc/>
-    public bool HasRefusedConnection(NodeId member, TimeSpan within) => node.Links.HasRefusedConnection(member, within);
+    public bool HasRefusedConnection(NodeId member, TimeSpan within) => links.HasRefusedConnection(member, within);
 
     /// <summary>Asks a member for its status.</summary>
     /// <returns><see langword="null"/> if the member does not answer in time.</returns>
@@ -44,7 +46,7 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
 
     /// <inheritdoc/>
     public Task<ServerStatus?> AskStatusAsync(NodeId server, TimeSpan timeout) =>
-        node.Find(group) is { } replica && node.Links.AddressOf(server, replica.Raft.Configuration) is { } address
+        groups.TryGetValue(group, out var own) && links.AddressOf(server, own.Raft.Configuration) is { } address
             ? AskStatusAsync(address, timeout)
             : Task.FromResult<ServerStatus?>(null);
 
@@ -55,7 +57,7 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
     /// <summary>Asks the leader to hand over to this member.</summary>
     public Task AskForLeadAsync(Member leader, TimeSpan timeout) => CallAsync(
         TargetOf(leader), timeout,
-        channel => channel.CallAsync(group, new TransferRequest(node.Options.Id), timeout, CancellationToken.None));
+        channel => channel.CallAsync(group, new TransferRequest(options.Id), timeout, CancellationToken.None));
 
     /// <summary>Sends a member a command that changes nothing.</summary>
     /// <returns><see langword="null"/> if the member does not answer in time, or the call is canceled.</returns>
@@ -93,13 +95,13 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
     /// <summary>Closes the channels that no call uses now.</summary>
     public void CloseIdle() => Kept.Close(target => target.Use != ChannelUse.NewMember);
 
-    private bool IsMember(ChannelTarget target) => node.Groups
-        .SelectMany(each => node.Find(each)!.Raft.Configuration.Members)
+    private bool IsMember(ChannelTarget target) => groups.Values
+        .SelectMany(replica => replica.Raft.Configuration.Members)
         .Select(TargetOf)
         .Any(member => member.Address == target.Address && (target.Node == NodeId.None || target.Node == member.Node));
 
     private ChannelTarget TargetOf(Member member) =>
-        new(member.Address, node.Options.NodeOf(member.Id), ChannelUse.ShortRequests);
+        new(member.Address, options.NodeOf(member.Id), ChannelUse.ShortRequests);
 
     private async Task<ServerStatus?> AskStatusAsync(ChannelTarget target, TimeSpan timeout)
     {
@@ -112,7 +114,7 @@ internal sealed class MemberChannels(RaftNode node, GroupId group) : IOtherMembe
     {
         if (!Kept.Targets.Contains(target))
             ForgetFormerMembers();
-        var self = node.AsClient;
+        var self = asClient();
         if (target.Use == ChannelUse.LongRequests)
             self = self with { ProgressInterval = timeout / ReportsPerTimeout };
         return Kept.CallAsync(target, self, timeout, call);

@@ -9,7 +9,7 @@ internal sealed class MessageGate(
     IReadOnlyDictionary<GroupId, IReplica> groups, NodeIdentity identity, NodeIncarnation incarnation,
     PeerAdmission peers, PeerLinks links)
 {
-    private readonly FirstStarts _firstStarts = new(incarnation, links);
+    private readonly FirstStarts _firstStarts = new(incarnation);
 
     /// <returns>Why the connection must end; <see langword="null"/> if it stays.</returns>
     public string? Receive(GroupId group, in Message message, Hello sender, IncarnationStamp stamp)

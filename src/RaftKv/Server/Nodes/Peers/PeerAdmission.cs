@@ -13,7 +13,7 @@ internal sealed class PeerAdmission(RaftNodeOptions options, IEnumerable<IReplic
     private readonly SortedDictionary<NodeId, Hello> _tooSmall = [];
 
     /// <summary>The least protocol version with which a server can take part in any group of this node.</summary>
-    public int LeastProtocol => replicas.Min(replica => (int?)replica.Owner.LeastProtocol) ?? 0;
+    public int LeastProtocol => replicas.Min(replica => (int?)replica.Owner.RecordedProtocol) ?? 0;
 
     /// <summary>Why a server is refused; <see langword="null"/> if it is not.</summary>
     public string? WhyRefuse(Hello peer)

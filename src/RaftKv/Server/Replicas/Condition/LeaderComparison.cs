@@ -20,6 +20,9 @@ internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, IOtherMe
     /// <summary>Whether the leader has said that it cannot count on this follower.</summary>
     public bool IsGivenUp { get; private set; }
 
+    /// <summary>How many more entries the leader had applied when it last answered.</summary>
+    public long Lag { get; private set; }
+
     /// <summary>When the next question is due.</summary>
     public long NextQuestionAt =>
         _isAsking || raft.Role != Role.Follower || raft.Leader == NodeId.None ? long.MaxValue : _askedAt + Timeout;
@@ -34,6 +37,7 @@ internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, IOtherMe
         _askedAt = at;
         ContactAt = at;
         IsGivenUp = false;
+        Lag = 0;
         _goal = null;
     }
 
@@ -77,6 +81,7 @@ internal sealed class LeaderComparison(IReplicaLoop replica, Raft raft, IOtherMe
         if (status is not { Role: Role.Leader } || status.Term < raft.Term || askedAt != _askedAt)
             return;
         ContactAt = now();
+        Lag = status.Applied - replica.Applied;
         IsGivenUp = status.Followers.Any(each => each.Id == raft.Id && !each.Works(TimeSpan.FromTicks(Patience)));
         if (_goal is not { } goal || askedAt - goal.AskedAt >= Patience)
             _goal = (status.Applied, askedAt);

@@ -12,6 +12,9 @@ internal sealed class ReplicaCondition
     /// <summary>The election timeouts that a group needs to recover when its links work again.</summary>
     private const int TimeoutsOfElection = 2;
 
+    /// <summary>A lag that still grows after so many election timeouts is no burst.</summary>
+    private const int TimeoutsOfGrowingLag = 30;
+
     private readonly IReplica _replica;
     private readonly Raft _raft;
     private readonly ReadTest _test;
@@ -28,6 +31,10 @@ internal sealed class ReplicaCondition
     /// <summary>The applied index, and when the replica last applied an entry or received a part of one.</summary>
     private (LogIndex Applied, long At) _advance;
     private LogIndex _leadersCommit;
+
+    /// <summary>The highest lag since the replica was current, and whether it has grown for too long.</summary>
+    private (long Peak, bool IsHopeless) _lag;
+    private bool _isOutage;
 
     public ReplicaCondition(
         IReplica replica, Raft raft, LeaderComparison leader, LeaderlessVoters leaderless, Func<long> now)
@@ -72,12 +79,20 @@ internal sealed class ReplicaCondition
     /// <summary>Whether a write that a replica which is behind forwards can be expected to reach a leader.</summary>
     public bool ReachesLeader => _raft.ExpectsLeader && !IsCutOff(_raft.Now);
 
+    /// <summary>
+    /// Whether another member may well do better, even if this may be a hiccup. It is for calls that cannot wait.
+    /// </summary>
+    public bool IsInTrouble => !Serves || !(_raft.ExpectsLeader || _isOutage);
+
     /// <summary>When the condition needs a turn, even if nothing else happens.</summary>
     public long Deadline { get; private set; } = long.MaxValue;
 
     private long Timeout => _raft.Options.ElectionTimeout.Ticks;
 
     private long Patience => Raft.TimeoutsOfCondition * Timeout;
+
+    /// <summary>A lag that grows still falls a little with each batch.</summary>
+    private bool LagShrinks => _leader.Lag < 0.9 * _lag.Peak;
 
     private bool RefusesCommands => _replica.Disk.IsLogFull || _replica.Owner.LackOfMemory is not null;
 
@@ -115,7 +130,7 @@ internal sealed class ReplicaCondition
         if (_replica.Applied != _advance.Applied)
             _advance = (_replica.Applied, now);
         var hasPassed = Judge(now);
-        var isOutage = _leaderless.RuleOutLeader(now);
+        var isOutage = _isOutage = _leaderless.RuleOutLeader(now);
         if (isOutage)
             ExcuseOutage(now);
         if (_doubtSince is not null)
@@ -191,6 +206,8 @@ internal sealed class ReplicaCondition
             CaughtUp?.Invoke();
         }
 
+        var isHopeless = (_lag.IsHopeless && !LagShrinks) || LagGrows(now);
+        _lag = IsCurrent || isOutage ? default : (Math.Max(_lag.Peak, _leader.Lag), isHopeless);
         var level = IsCurrent || isOutage ? ServiceLevel.Full : LevelWhileBehind(now);
         if (level == Level)
             return;
@@ -200,8 +217,13 @@ internal sealed class ReplicaCondition
 
     private ServiceLevel LevelWhileBehind(long now) => _raft.IsWithdrawn ? ServiceLevel.None
         : now - _doubtSince < Grace || now < _waitsUntil ? ServiceLevel.Waiting
+        : _lag.IsHopeless ? ServiceLevel.None
         : HasServed && now - _advance.At < Grace ? ServiceLevel.WatchesOnly
         : ServiceLevel.None;
+
+    /// <summary>On a narrow link, even the leader's answers may not come through.</summary>
+    private bool LagGrows(long now) =>
+        now - _doubtSince >= TimeoutsOfGrowingLag * Timeout && (_leader.Lag > _lag.Peak || IsCutOff(now));
 
     private ConditionReport Diagnose(long now)
     {

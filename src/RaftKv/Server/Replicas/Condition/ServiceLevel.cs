@@ -15,6 +15,6 @@ internal enum ServiceLevel
     /// </summary>
     WatchesOnly,
 
-    /// <summary>It does not advance, or has never caught up. Watches go elsewhere, too.</summary>
+    /// <summary>It does not advance, falls ever further behind, or has never caught up. Watches go, too.</summary>
     None,
 }

@@ -1,11 +1,10 @@
 using RaftKv.Consensus;
-using RaftKv.Wire;
 
 namespace RaftKv.Server;
 
 /// <summary>
-/// Decides whether a leader hands over, and to whom. Detectors only say why it should not lead. The core chooses by
-/// itself only if its disk hangs, or if it has lost its vote.
+/// Hands over to the voter that the <see cref="SuccessorPolicy"/> chooses. Detectors only say why a replica should not
+/// lead. The core chooses by itself only if its disk hangs, or if it has lost its vote.
 /// </summary>
 /// <remarks>
 /// A leader takes no commands during a transfer, and an election follows. So no voter is chosen that is known to hand
@@ -27,20 +26,20 @@ internal sealed class LeadershipPolicy(IReplica replica, ReplicaPeers peers, Tim
     public Task<TransferStatus> LastTransfer { get; private set; } = Task.FromResult(TransferStatus.NotLeader);
 
     /// <summary>The voter for a leader that must go in any case; none if there is no voter.</summary>
-    public NodeId BestSuccessor => Voters.MaxBy(RankOf)?.Id ?? NodeId.None;
+    public NodeId BestSuccessor => SuccessorPolicy.Choose(Voters.Select(FactsOf), cause: null);
 
     private Raft Raft => replica.Raft;
+
+    private MemberColumn<HandOverPause> Failures => replica.Members.Nodes.FailedHandOvers;
 
     private IEnumerable<Progress> Voters => Raft.Role == Role.Leader && !replica.IsStopped
         ? Raft.Followers.Where(follower => Raft.Configuration.IsVoter(follower.Id) && !follower.IsBlank)
         : [];
 
     /// <summary>The voters to which this replica would hand over now.</summary>
-    public IEnumerable<Progress> Candidates(HandOverCause cause)
-    {
-        var isPaused = cause == HandOverCause.AppliesSlowly && !_slowness.IsOver(Raft, isUrgent: false);
-        return isPaused || _hasSuccessorOnTrial ? [] : Voters.Where(voter => IsFit(voter, cause));
-    }
+    public IEnumerable<Progress> Candidates(HandOverCause cause) => IsPaused(cause)
+        ? []
+        : Voters.Where(voter => SuccessorPolicy.IsFit(FactsOf(voter), cause, replica.Owner.Differs));
 
     /// <summary>Hands over if a voter is fit for it. A detector calls this for as long as the cause lasts.</summary>
     /// <param name="cause">Why this replica should not lead.</param>
@@ -48,8 +47,11 @@ internal sealed class LeadershipPolicy(IReplica replica, ReplicaPeers peers, Tim
     /// <returns>The successor; <see langword="null"/> if this replica stays.</returns>
     public NodeId? TryHandOver(HandOverCause cause, Func<NodeId, bool>? isFree = null)
     {
-        var best = Candidates(cause).Where(voter => isFree?.Invoke(voter.Id) != false).MaxBy(RankOf);
-        if (best is not { Id: var successor } || Raft.Successor != NodeId.None)
+        if (IsPaused(cause) || Raft.Successor != NodeId.None)
+            return null;
+        var voters = Voters.Where(voter => isFree?.Invoke(voter.Id) != false).Select(FactsOf);
+        var successor = SuccessorPolicy.Choose(voters, cause, replica.Owner.Differs);
+        if (successor == NodeId.None)
             return null;
         if (cause is HandOverCause.AppliesSlowly or HandOverCause.AppliesNothing)
             _slowness = _slowness.Next(Raft);
@@ -60,41 +62,21 @@ internal sealed class LeadershipPolicy(IReplica replica, ReplicaPeers peers, Tim
         return successor;
     }
 
-    private bool IsFit(Progress voter, HandOverCause cause)
+    private bool IsPaused(HandOverCause cause) =>
+        _hasSuccessorOnTrial || (cause == HandOverCause.AppliesSlowly && !_slowness.IsOver(Raft, isUrgent: false));
+
+    private VoterFacts FactsOf(Progress voter)
     {
-        var isUrgent = cause is not (HandOverCause.Imbalance or HandOverCause.AppliesSlowly);
-        // Each command waits while such a leader hands over, so it does that only to a voter that is ready.
-        var needsReady = cause is HandOverCause.Imbalance or HandOverCause.MachineWaits;
-        return voter.Round > 0 && SilenceOf(voter) < 1 && Raft.ConditionOf(voter) != MemberCondition.Stuck
-            && (!needsReady || (IsCurrent(voter) && voter.Match >= Raft.CommitIndex))
-            && (isUrgent || ShortageOf(voter) == DiskShortage.None)
-            && (!replica.Owner.Differs(voter.Id) || replica.Owner.Differs(Raft.Id))
-            && peers.FailedSuccessors.Of(voter.Id).IsOver(Raft, isUrgent);
+        var pause = Failures[voter.Id]?.Value ?? default;
+        return new VoterFacts(
+            voter.Id, HasAnswered: voter.Round > 0,
+            Silence: (double)(Raft.Now - voter.AnsweredAt) / Raft.Options.ElectionTimeout.Ticks,
+            IsReachable: peers.WhyUnreachable(voter.Id) is null, Raft.AnswersInTime(voter), Raft.ConditionOf(voter),
+            voter.Match, HasCommittedEntries: voter.Match >= Raft.CommitIndex,
+            replica.Members.Nodes.Disk[voter.Id]?.Value.Report, replica.Owner.IsShortOfMemory(voter.Id),
+            Differs: replica.Members.Class[voter.Id]?.Value is { Differs: true }, Failures: pause.CountAt(Raft),
+            IsPauseOver: (pause.IsOver(Raft, isUrgent: true), pause.IsOver(Raft, isUrgent: false)));
     }
-
-    /// <summary>
-    /// Ranks first by whether a voter would serve, then by whether it would stay, and then by its speed. One that
-    /// answers late may be too far from the others. One that reports no disk comes after those known to have space.
-    /// </summary>
-    private (bool, bool, bool, bool, int, bool, bool, bool, long, LogIndex) RankOf(Progress voter) => (
-        peers.WhyUnreachable(voter.Id) is null && (Raft.AnswersInTime(voter) || SilenceOf(voter) < 0.5),
-        !replica.Owner.Differs(voter.Id),
-        IsCurrent(voter),
-        ShortageOf(voter) < DiskShortage.Recent && !replica.Owner.IsShortOfMemory(voter.Id),
-        -peers.FailedSuccessors.Of(voter.Id).CountAt(Raft),
-        peers.DiskOf(voter.Id) is not null,
-        Raft.AnswersInTime(voter),
-        voter.Match >= Raft.CommitIndex,
-        peers.DiskOf(voter.Id)?.SurplusBytes ?? 0,
-        voter.Match);
-
-    private bool IsCurrent(Progress voter) => Raft.ConditionOf(voter) == MemberCondition.Current;
-
-    private DiskShortage ShortageOf(Progress voter) => peers.DiskOf(voter.Id)?.Shortage ?? DiskShortage.None;
-
-    /// <summary>The time since a voter's last answer, in election timeouts.</summary>
-    private double SilenceOf(Progress voter) =>
-        (double)(Raft.Now - voter.AnsweredAt) / Raft.Options.ElectionTimeout.Ticks;
 
     /// <summary>A hand-over has failed unless the successor leads at the end of its trial.</summary>
     private async Task JudgeAsync(NodeId successor, CancellationToken stop)
@@ -104,9 +86,11 @@ internal sealed class LeadershipPolicy(IReplica replica, ReplicaPeers peers, Tim
             return;
         for (var timeouts = 0; timeouts < TimeoutsOfTrial && Raft.Role != Role.Leader; timeouts++)
             await Task.Delay(replica.ElectionTimeout, time, stop);
+        var last = Failures[successor]?.Value ?? default;
         if (Raft.Leader == successor)
-            peers.FailedSuccessors.Forget(successor);
-        else
-            peers.FailedSuccessors.Add(successor, beganAt, Raft);
+            Failures.Forget(successor);
+        // The hand-overs of several groups that were under way together count once.
+        else if (last.CountAt(Raft) == 0 || last.At <= beganAt)
+            Failures.Note(successor, last.Next(Raft));
     }
 }

@@ -20,6 +20,9 @@ internal sealed class ReplicaSnapshots<TResult>(
     /// <summary>The snapshot that the state machine has cut or restored last, whether it was stored or not.</summary>
     private SnapshotId _lastCut = recovered;
 
+    /// <summary>The last snapshot of which the core was told.</summary>
+    private LogIndex _compacting;
+
     public FirstCatchUp CatchUp { get; } = new(replica, raft);
 
     /// <summary>A restore neither reads nor ends before this task. The simulator sets it.</summary>
@@ -119,6 +122,20 @@ internal sealed class ReplicaSnapshots<TResult>(
         }
     }
 
+    /// <summary>
+    /// Replaces all applied entries by a durable snapshot, if that is possible. The log keeps none of them for
+    /// followers, which would run them again.
+    /// </summary>
+    public async Task TakeLastAsync()
+    {
+        await WhenIdleAsync(() => replica.Owner.KeepsLog || replica.Applied <= raft.Snapshot.Index
+            ? Task.CompletedTask
+            : TakeSnapshotAsync(AppliedId, refusesEmpty: replica.Owner == machine.Owner, keepsTrail: false));
+        while (!replica.IsStopped && !raft.IsWithdrawn
+            && (_compacting > raft.Snapshot.Index || InForce != raft.Snapshot))
+            await replica.NextTurn.WaitAsync();
+    }
+
     /// <inheritdoc cref="SnapshotStore.HasReaderBefore"/>
     public bool HasReaderBefore(LogIndex index) => persister.HasSnapshotReaderBefore(index);
 
@@ -175,20 +192,25 @@ internal sealed class ReplicaSnapshots<TResult>(
     }
 
     /// <summary>Lets the core drop the entries that a saved snapshot replaces.</summary>
-    private async Task CompactAsync(SnapshotId snapshot)
+    private async Task CompactAsync(SnapshotId snapshot, bool keepsTrail)
     {
         var through = _compaction.LastEntryToDrop(
             snapshot.Index, raft.Log, raft.OldestSnapshotInTransfer, space.TrailingBytes);
         if (replica.Owner.LastObsolete <= snapshot.Index)
             through = LogIndex.Max(through, replica.Owner.LastObsolete);
-        await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes));
+        if (keepsTrail)
+            await spill.KeepAsync(through, Math.Max(machine.StateBytes, NewestBytes));
+        else
+            through = snapshot.Index;
+        _compacting = snapshot.Index;
         if (!replica.IsStopped)
             replica.Enqueue(Input.SnapshotTaken(snapshot, through));
     }
 
     /// <summary>Makes a snapshot durable: the changes since the last one if possible, or the whole state.</summary>
     private async Task TakeSnapshotAsync(
-        SnapshotId snapshot, bool mustBeFull = false, bool isOptional = false, bool refusesEmpty = false)
+        SnapshotId snapshot, bool mustBeFull = false, bool isOptional = false, bool refusesEmpty = false,
+        bool keepsTrail = true)
     {
         if (raft.IsWithdrawn)
             return;
@@ -236,7 +258,7 @@ internal sealed class ReplicaSnapshots<TResult>(
                 notices.SnapshotIsEmpty(snapshot, keepsLog: false);
             Moments.Reach(Moment.SnapshotSaved);
             if (snapshot.Index > raft.Snapshot.Index)
-                await CompactAsync(snapshot);
+                await CompactAsync(snapshot, keepsTrail);
             else if (bytes is not null)
                 await persister.DeleteSpareSnapshotsAsync(SpareFiles.Obsolete);
         }

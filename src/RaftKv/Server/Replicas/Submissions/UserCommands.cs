@@ -40,20 +40,12 @@ internal sealed class UserCommands<TResult>
     /// <summary>Handles another member's message about a command.</summary>
     public void Receive(NodeId from, CommandMessage message)
     {
-        switch (message)
+        Action receive = message switch
         {
-            case ForwardedCommand offer:
-                Placer.Receive(from, offer);
-                break;
-            case CommandPlacement placement:
-                Submissions.Place(from, placement);
-                break;
-            case DroppedEntry report:
-                Dropped.Receive(from, report);
-                break;
-            case SuspectSnapshot warning:
-                Dropped.Receive(warning);
-                break;
-        }
+            ForwardedCommand offer => () => Placer.Receive(from, offer),
+            CommandPlacement placement => () => Submissions.Place(from, placement),
+            DroppedEntry report => () => Dropped.Receive(from, report),
+        };
+        receive();
     }
 }

@@ -20,9 +20,6 @@ internal sealed class DroppedEntries(
     /// <summary>The last dropped entry that its leader had committed.</summary>
     private LogIndex _committed;
 
-    /// <summary>The last warning of a leader. It comes before each chunk of its snapshot.</summary>
-    private SuspectSnapshot? _suspect;
-
     /// <summary>Whether this follower can store nothing until a new leader replaces an entry, or for good.</summary>
     public bool IsHeldUp => _own is var (_, entry, _) && IsHeldUpBy(entry);
 
@@ -33,9 +30,6 @@ internal sealed class DroppedEntries(
     public string? Fault => _own is var (leader, entry, _) && IsHeldUpBy(entry)
         ? $"this build cannot read entry {entry.Index} from {leader.Name}: {entry.Reason}. Deploy the newer build "
             + "here. If only a limit has become stricter, move that limit out of WhyUnreadable"
-        : _suspect is { } suspect && suspect.Term == raft.Term && suspect.Snapshot > raft.CommitIndex
-        ? $"this server stores no snapshot of its leader, because that has applied entry {suspect.Entry} although its "
-            + "build refused it. Let another server lead, or clear the fault in the leader's status"
         : null;
 
     /// <summary>Describes an entry that has held this follower up lately.</summary>
@@ -54,19 +48,6 @@ internal sealed class DroppedEntries(
         if (index <= dropped.AppendEntries.Commit)
             _committed = index;
         peers.SendAboutCommand(dropped.From, entry);
-    }
-
-    /// <summary>Notes that the snapshot of a leader of release 0.12.0 may be wrong.</summary>
-    public void Receive(SuspectSnapshot warning) => _suspect = warning;
-
-    /// <summary>Whether a chunk belongs to such a snapshot.</summary>
-    public bool Refuses(in Message chunk)
-    {
-        if (_suspect is not { } suspect || suspect.Term != chunk.Term
-            || chunk.InstallSnapshot.Snapshot.Index < suspect.Entry)
-            return false;
-        notices.Refused(chunk.From, $"its snapshot contains entry {suspect.Entry}, which its build has refused");
-        return true;
     }
 
     /// <summary>Handles the report of a follower.</summary>

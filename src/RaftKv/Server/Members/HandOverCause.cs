@@ -1,6 +1,6 @@
 namespace RaftKv.Server;
 
-/// <summary>Why a replica should not lead. <see cref="LeadershipPolicy"/> decides what follows from it.</summary>
+/// <summary>Why a replica should not lead. <see cref="SuccessorPolicy"/> decides what follows from it.</summary>
 internal enum HandOverCause
 {
     /// <summary>Its node leads more groups than another one.</summary>

@@ -1,26 +1,30 @@
 using RaftKv.Server;
 using Serilog.Core;
+using Serilog.Debugging;
 using Serilog.Events;
 using Serilog.Parsing;
 
 namespace RaftKv.Node.Startup;
 
 /// <summary>
-/// Writes to the console on a thread of its own, so that a node goes on when nobody reads its output. A full queue
-/// drops its oldest line, audit lines last. The next line that gets through says how many are missing.
+/// Writes to the console or a file on a thread of its own, so that a node goes on when nobody reads its output, or its
+/// disk hangs. A full queue drops its oldest line, audit lines last. The next line that gets through says how many are
+/// missing.
 /// </summary>
-internal sealed class ConsoleQueue : ILogEventSink, IDisposable
+internal sealed class LogQueue : ILogEventSink, IDisposable
 {
     /// <summary>The most lines that wait.</summary>
     public const int Capacity = 4096;
 
-    /// <summary>How long the end of the process waits for the console.</summary>
+    /// <summary>How long the end of the process waits for the last lines.</summary>
     private static readonly TimeSpan _flushTimeout = TimeSpan.FromSeconds(2);
 
     private static readonly ScalarValue _auditCategory = new(AuditLog.Category);
 
     private readonly object _gate = new();
-    private readonly Action<LogEvent> _write;
+    private readonly string _name;
+    private readonly Logger _output;
+    private readonly TimeSpan _patience;
     private readonly Thread _thread;
     private readonly Queue<(long Number, LogEvent Line)> _ordinary = [];
     private readonly Queue<(long Number, LogEvent Line)> _audit = [];
@@ -33,11 +37,17 @@ internal sealed class ConsoleQueue : ILogEventSink, IDisposable
     private bool _hasJustWarned;
     private bool _isClosed;
 
-    /// <param name="write">Writes a line. It may block for ever.</param>
-    public ConsoleQueue(Action<LogEvent> write)
+    /// <param name="name">Stands for the output in warnings.</param>
+    /// <param name="output">Writes a line. It may block for ever. The queue disposes it after the last line.</param>
+    /// <param name="patience">
+    /// How long a caller waits for its line, so that a kill does not lose it. Nobody waits behind a line that is late.
+    /// </param>
+    public LogQueue(string name, Logger output, TimeSpan patience = default)
     {
-        _write = write;
-        _thread = new Thread(Run) { Name = "console", IsBackground = true };
+        _name = name;
+        _output = output;
+        _patience = patience;
+        _thread = new Thread(Run) { Name = "log", IsBackground = true };
         _thread.Start();
     }
 
@@ -52,6 +62,8 @@ internal sealed class ConsoleQueue : ILogEventSink, IDisposable
     public void Emit(LogEvent logEvent)
     {
         var isAudit = _auditCategory.Equals(logEvent.Properties.GetValueOrDefault(Constants.SourceContextPropertyName));
+        Task written;
+        bool isFirst;
         lock (_gate)
         {
             if (_isClosed)
@@ -59,13 +71,16 @@ internal sealed class ConsoleQueue : ILogEventSink, IDisposable
             (isAudit ? _audit : _ordinary).Enqueue((++_lines, logEvent));
             if (_audit.Count + _ordinary.Count > Capacity)
                 DropOldest();
-            _written ??= new();
+            isFirst = _written is null;
+            written = (_written ??= new()).Task;
             Monitor.Pulse(_gate);
         }
 
         // The process may end right after it has said why.
         if (logEvent.Level == LogEventLevel.Fatal)
-            _written?.Task.Wait(_flushTimeout);
+            written.Wait(_flushTimeout);
+        else if (isFirst)
+            written.Wait(_patience);
     }
 
     /// <summary>Waits a short time for the last lines.</summary>
@@ -77,7 +92,10 @@ internal sealed class ConsoleQueue : ILogEventSink, IDisposable
             Monitor.Pulse(_gate);
         }
 
-        _written?.Task.Wait(_flushTimeout);
+        if (_thread.Join(_flushTimeout))
+            return;
+        lock (_gate)
+            SelfLog.WriteLine("{0}", DescribeLoss(_dropped + _ordinary.Count + _audit.Count, _audit.Count));
     }
 
     private static LogEvent Warning(string text) =>
@@ -95,7 +113,16 @@ internal sealed class ConsoleQueue : ILogEventSink, IDisposable
     private void Run()
     {
         while (Take() is { } line)
-            _write(line);
+            _output.Write(line);
+        try
+        {
+            _output.Dispose();
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            // The last flush fails on a full disk.
+            SelfLog.WriteLine("{0} cannot be closed: {1}", _name, failure.Message);
+        }
     }
 
     private LogEvent? Take()
@@ -121,9 +148,12 @@ internal sealed class ConsoleQueue : ILogEventSink, IDisposable
         }
     }
 
+    private string DescribeLoss(long lines, int queuedAuditLines) =>
+        $"{_name} was blocked, and has lost {lines} lines, {_droppedAudit + queuedAuditLines} of them audit lines";
+
     private LogEvent TakeWarning()
     {
-        var text = $"The console was not read, and has lost {_dropped} lines, {_droppedAudit} of them audit lines";
+        var text = DescribeLoss(_dropped, queuedAuditLines: 0);
         _dropped = 0;
         _droppedAudit = 0;
         return Warning(text);

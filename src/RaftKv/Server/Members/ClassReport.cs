@@ -11,25 +11,16 @@ namespace RaftKv.Server;
 /// <param name="ClockMs">Its wall clock in Unix milliseconds; 0: unknown.</param>
 internal sealed record ClassReport(int InForce, HostedVersion Newer, string Difference, long ClockMs = 0)
 {
-    /// <summary>The request for a report. Release 0.12.0 rejects it for a class without a version.</summary>
+    /// <summary>The request for a report.</summary>
     public static KvRequest Question { get; } = new(KvOperation.Query, "$report");
 
-    /// <summary>How far it has come; <see langword="null"/> for release 0.12.0.</summary>
-    public ClassProgress? Progress { get; init; }
+    /// <summary>How far it has come.</summary>
+    public ClassProgress Progress { get; init; } = new(LogIndex.Zero, 0, 0, 0, IsWitness: false);
 
     public bool Differs => Difference.Length > 0;
 
     /// <summary>The version of its code.</summary>
     public int Code => Math.Max(InForce, Newer.Number);
-
-    /// <returns><see langword="null"/> if the member does not answer in time.</returns>
-    public static async Task<ClassReport?> AskAsync(
-        MemberChannels channels, Member member, TimeSpan timeout, bool? noneIsSound = null)
-    {
-        var request = noneIsSound is { } flag ? Question with { Value = new[] { Convert.ToByte(flag) } } : Question;
-        var question = new KvCommand(request, default, new(1), new(1)) { Consistency = ReadConsistency.Stale };
-        return In(await channels.AskAsync(member, question, timeout));
-    }
 
     /// <returns><see langword="null"/> if the member has not answered.</returns>
     public static ClassReport? In(KvReply? reply)
@@ -44,7 +35,7 @@ internal sealed record ClassReport(int InForce, HostedVersion Newer, string Diff
                 Encoding.UTF8.GetString(reader.Key("difference").Span),
                 reader.Number("clock", 0, ClassStamp.LatestTimeMs))
             {
-                Progress = reader.Remaining == 0 ? null : new ClassProgress(
+                Progress = new ClassProgress(
                     new LogIndex(reader.Number("applied")), reader.Number("commands"), reader.Fixed64("digest"),
                     reader.Fixed64("fingerprint"), reader.Flag("witness")),
             };
@@ -61,8 +52,6 @@ internal sealed record ClassReport(int InForce, HostedVersion Newer, string Diff
         Newer.Write(ref writer);
         writer.Bytes(Encoding.UTF8.GetBytes(Difference));
         writer.Varint((ulong)ClockMs);
-        if (Progress is null)
-            return;
         writer.Varint((ulong)Progress.Applied.Value);
         writer.Varint((ulong)Progress.Commands);
         writer.Fixed64(Progress.Digest);
