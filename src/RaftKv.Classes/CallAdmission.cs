@@ -58,6 +58,9 @@ internal sealed class CallAdmission(ClassSchema code, Dictionary<string, Members
             // Flags without a name are a number, which the reader does not check.
             case EnumShape flags when flags.UnknownFlagOf(value, _format) is { } flag:
                 throw _format.Lacks(flags.Type, $"member {flag}");
+            case UnionShape union when union.CaseOf(value) is var (name, ofCase, content):
+                RequireValue(content, ofCase, code.PlaceOf(union.Type, name));
+                break;
             case CollectionShape declared when _visited.Add(value):
                 RequireItems(declared.ShapeOf(value, mayCopy: true), value, place);
                 break;

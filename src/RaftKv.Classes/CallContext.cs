@@ -6,7 +6,7 @@ using RaftKv.KeyValue;
 namespace RaftKv.Classes;
 
 /// <summary>Gives <see cref="Replicated"/> its answers on this thread, until it is disposed.</summary>
-internal sealed class CallContext : IDisposable
+internal sealed partial class CallContext : IDisposable
 {
     /// <summary>Marks an exception. A type of its own would change what callers and logged results see.</summary>
     private const string NoCommandKey = "RaftKv.NoCommand";
@@ -41,6 +41,12 @@ internal sealed class CallContext : IDisposable
     public KvRequest? Request { get; init; }
 
     public CallInput Input { get; init; }
+
+    /// <summary>Whether a value has lost a comparer; see <see cref="Json.StoredFormat.DropsComparers"/>.</summary>
+    public bool HasDroppedComparer { get; set; }
+
+    /// <summary>Whether a result has lost a comparer that has no stored name.</summary>
+    public bool HasUnknownComparer { get; set; }
 
     public LogRandom Random => field ??= new LogRandom(Input);
 
@@ -86,13 +92,23 @@ internal sealed class CallContext : IDisposable
         var dueMs = time.ToUnixTimeMilliseconds() + (time.UtcTicks % TimeSpan.TicksPerMillisecond > 0 ? 1 : 0);
         if (LeaderCalls.Include(Request!))
             dueMs = Math.Max(dueMs, Input.TimeMs + RepetitionMs);
-        var request = method.Encode([.. body.Arguments.Select(CallExpressions.Evaluate)], Instance.Rules);
+        // The timer is state, which servers of all releases must agree on.
+        HasDroppedComparer = false;
+        var request = method.Encode([.. body.Arguments.Select(CallExpressions.Evaluate)], Instance.Rules.AsLogged);
+        if (HasDroppedComparer)
+            LogDroppedComparer(Replicated.Logger, method);
         if (Input.ChecksTimers && Instance.Rules.Has(method) && WhyUnfit(method, request) is { } problem)
             throw new ArgumentException($"The timer does not fit {method}: {problem}.", nameof(call));
         return Instance.Timers.Add(dueMs, request);
     }
 
     public void Dispose() => Current = _outer;
+
+    [LoggerMessage(
+        LogLevel.Error,
+        "an argument of the timer for {Method} loses its comparer, because it is a view or a frozen collection behind "
+        + "an interface. Pass a HashSet or a Dictionary, or declare the frozen type")]
+    private static partial void LogDroppedComparer(ILogger logger, ClassMethod method);
 
     private static InvalidOperationException NoCommand() => new(
         "Only a command on a server has the time, chance and timers, and only while a [ClassVersion] is in force. "

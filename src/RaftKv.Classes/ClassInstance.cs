@@ -7,9 +7,13 @@ using RaftKv.Scheduling;
 namespace RaftKv.Classes;
 
 /// <summary>An object of the user's class, under the rules of one version.</summary>
-internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules, object value, ClassTimers timers)
+internal sealed class ClassInstance(
+    ReplicatedClass replicated, ClassRules rules, object value, ClassTimers timers, IdempotencyKeys keys)
     : IHostedInstance
 {
+    /// <summary>The name of the keys' hash in a survey.</summary>
+    public const string NameOfKeys = "the idempotency keys";
+
     /// <summary>The assumed memory for each byte of a serializer that we cannot look into.</summary>
     private const int HeapBytesPerByte = 3;
 
@@ -17,6 +21,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
     private const int TimersPerEntry = 100;
 
     private readonly TimerCalls _timerCalls = new(replicated, rules);
+    private readonly KeyedCommands _commands = new(rules, keys);
 
     // The timer that has kept a version from beginning at the last search.
     private (long Number, string Reason)? _lostTimer;
@@ -31,7 +36,11 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
 
     public ClassTimers Timers => timers;
 
+    public IdempotencyKeys Keys => keys;
+
     public PendingTimer? NextTimer => timers.Next;
+
+    public long? NextKeyExpiryMs => keys.NextExpiryMs;
 
     public string? TimerObstacle => _lostTimer is var (number, reason) && timers.Has(number) ? reason : null;
 
@@ -40,7 +49,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         // A logged call may have thrown at an enum member newer than its version. What callers were told must stay.
         if (input.LoggedResult == ClassMethod.HashOfUnstorable)
         {
-            var asLogged = new ClassInstance(replicated, rules.WithoutNewNames, value, timers);
+            var asLogged = new ClassInstance(replicated, rules.WithoutNewNames, value, timers, keys);
             return asLogged.Run(request, input with { LoggedResult = null });
         }
 
@@ -48,12 +57,14 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         if (!request.IsReadOnly)
             replicated.RequireKnown(rules.Number);
         using var context = new CallContext(rules.Number) { Instance = this, Request = request, Input = input };
+        if (request.Key == LeaderCalls.Expire.Key)
+            return _commands.Expire(input.TimeMs);
         return request.Key == LeaderCalls.Timers.Key
             ? RunTimers(input.TimeMs, replicated.MetricsOf(input))
-            : replicated.MethodOf(request).Run(value, request, rules, replicated.MetricsOf(input));
+            : _commands.Run(replicated.MethodOf(request), value, request, input, replicated.MetricsOf(input));
     }
 
-    public byte[] Save() => rules.Number > 0 ? timers.PutBefore(Serialize()) : Serialize();
+    public byte[] Save() => rules.Number > 0 ? keys.PutBefore(timers.PutBefore(Serialize())) : Serialize();
 
     public StateSnapshot TakeSnapshot() => HeapGuard.Run(replicated.Heap, guard =>
     {
@@ -66,12 +77,16 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         var removed = blocked is null ? null : new RemovedCases(replicated.RulesOf(blocked).State.Format!);
         var (bytes, heapBytes, fields) = SurveyValue(removed);
         var ofTimers = timers.PutBefore([]);
-        return new StateSurvey(
-            bytes + ofTimers.Length, heapBytes + ofTimers.Length + ((long)ClassTimers.HeapBytesOfOne * timers.Count),
-            [new FieldHash("the timers", XxHash3.HashToUInt64(ofTimers)), .. fields])
+        heapBytes += ofTimers.Length + ((long)ClassTimers.HeapBytesOfOne * timers.Count);
+        var hasValues = fields is [{ ValueHash: not null }, ..];
+        List<FieldHash> hashes =
+            [new("the timers", XxHash3.HashToUInt64(ofTimers), hasValues ? _timerCalls.HashOfValues(timers) : null)];
+        if (rules.KeyLifetimeMs > 0)
+            hashes.Add(new FieldHash(NameOfKeys, keys.Hash, hasValues ? keys.Hash : null));
+        return new StateSurvey(bytes + ofTimers.Length + keys.Bytes, heapBytes + keys.HeapBytes, [.. hashes, .. fields])
         {
             Obstacle = ObstacleOf(removed?.Found),
-            LargestField = guard.LargestField,
+            LargestField = keys.HeapBytes > heapBytes ? $"({NameOfKeys})" : guard.LargestField,
         };
     });
 
@@ -88,7 +103,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         if (convertsTimers)
             ConvertTimers(version, change);
         if (!change.ChangesFields)
-            return new ClassInstance(replicated, replicated.RulesOf(version).RequireFit(), value, timers);
+            return new ClassInstance(replicated, replicated.RulesOf(version).RequireFit(), value, timers, keys);
         try
         {
             var state = Save();
@@ -99,7 +114,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
         catch (Exception unstorable) when (unstorable is NotSupportedException or InvalidDataException)
         {
             // The next snapshot reports it. The new version may have the command that repairs the state.
-            return new ClassInstance(replicated, replicated.RulesOf(version), value, timers);
+            return new ClassInstance(replicated, replicated.RulesOf(version), value, timers, keys);
         }
     }
 
@@ -186,7 +201,7 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
     private CallOutcome RunTimers(long timeMs, MethodMetrics? metrics)
     {
         var all = default(CallOutcome);
-        var hash = 0UL;
+        var (hash, ofValues) = (0UL, 0UL);
         List<EndedTimer> endedTimers = [];
         for (var count = 0; count < TimersPerEntry && all.Failure is null && timers.Next?.DueMs <= timeMs; count++)
         {
@@ -196,12 +211,16 @@ internal sealed class ClassInstance(ReplicatedClass replicated, ClassRules rules
             endedTimers.Add(ended);
             if (run is not { } outcome)
                 continue;
-            hash = HashMixer.Mix(hash, HashMixer.Mix((ulong)timer.Number, KvResultCodec.Digest(outcome.Result)));
+            var (bytes, plain) = outcome.Hash();
+            hash = HashMixer.Mix(hash, HashMixer.Mix((ulong)timer.Number, bytes));
+            ofValues = HashMixer.Mix(ofValues, HashMixer.Mix((ulong)timer.Number, plain));
             all = outcome with { GrowthBytes = all.GrowthBytes + outcome.GrowthBytes };
         }
 
-        var result = new KvResult(KvStatus.Ok, Encoding.UTF8.GetBytes($"{hash:x}")) { Succeeded = true };
-        return all with { Result = result, Timers = endedTimers };
+        return all with { Result = ResultOf(hash), Plain = ResultOf(ofValues), AsLogged = null, Timers = endedTimers };
+
+        static KvResult ResultOf(ulong hash) =>
+            new(KvStatus.Ok, Encoding.UTF8.GetBytes($"{hash:x}")) { Succeeded = true };
     }
 
     private byte[] Serialize() => Storing(() => rules.State.Serialize(value, replicated.Type));

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Reflection;
 using System.Text;
+using Microsoft.Extensions.Logging;
 using RaftKv.Classes.Json;
 using RaftKv.KeyValue;
 
@@ -11,7 +12,7 @@ namespace RaftKv.Classes;
 /// its length. A result has the returned value, or the message of a refusal if it has not succeeded. After
 /// an exception, it has <see cref="FailureMark"/> and the name of the exception's type.
 /// </summary>
-internal sealed class ClassMethod
+internal sealed partial class ClassMethod
 {
     /// <summary>The longest result. It is no option, because all replicas must remember the same result.</summary>
     public const int MaxResultBytes = 1024 * 1024;
@@ -25,6 +26,7 @@ internal sealed class ClassMethod
     private readonly ParameterInfo[] _parameters;
     private readonly bool[] _takesNull;
     private readonly KvOperation _operation;
+    private bool _hasLoggedComparer;
 
     /// <exception cref="NotSupportedException">A client cannot call such a method.</exception>
     public ClassMethod(MethodInfo method)
@@ -107,7 +109,8 @@ internal sealed class ClassMethod
     {
         if (request.Operation != _operation)
             throw new InvalidDataException($"it is a {(_operation == KvOperation.Query ? "query" : "command")} here");
-        var reader = new SpanReader(request.Value.Span, "call");
+        var value = KeyedCalls.ArgumentsOf(request);
+        var reader = new SpanReader(value.Span, "call");
         var arguments = new object?[_parameters.Length];
         foreach (var (position, parameter) in _parameters.Index())
         {
@@ -117,7 +120,7 @@ internal sealed class ClassMethod
                 continue;
             }
 
-            var bytes = request.Value[reader.Bytes(parameter.Name!)];
+            var bytes = value[reader.Bytes(parameter.Name!)];
             arguments[position] = Decode(rules.Arguments, bytes, parameter.ParameterType);
         }
 
@@ -175,6 +178,82 @@ internal sealed class ClassMethod
         return outcome;
     }
 
+    /// <summary>The outcome of a call that is refused. Servers may differ in the text.</summary>
+    public static CallOutcome Refusal(string text) =>
+        new(Result(Encoding.UTF8.GetBytes(text))) { Plain = Result([]) };
+
+    /// <summary>Adds the <see cref="CallOutcome.Plain"/> form to a result of this method.</summary>
+    public CallOutcome OutcomeOf(in KvResult result, ClassRules rules) => new(result)
+    {
+        Plain = result switch
+        {
+            { Status: KvStatus.Ok, Succeeded: false } when ExceptionIn(result) is null => Result([]),
+            { Succeeded: true, Value: { } value } when HasSpelling(value, rules) =>
+                result with { Value = Plainly(IsQuery ? rules.Answers : rules.Results, value, Info.ReturnType) },
+            _ => null,
+        },
+    };
+
+    /// <summary>The arguments of a stored call without their <see cref="Spelling"/>.</summary>
+    public ReadOnlyMemory<byte> PlainArgumentsOf(KvRequest call, ClassRules rules)
+    {
+        if (!HasSpelling(call.Value, rules))
+            return call.Value;
+        ReadOnlyMemory<byte>[] arguments = [.. StoredCalls.ArgumentsOf(call).Zip(
+            _parameters, (bytes, parameter) => Plainly(rules.Arguments, bytes, parameter.ParameterType))];
+        return SpanWriter.Encode((ref writer) =>
+        {
+            foreach (var argument in arguments)
+                writer.Bytes(argument.Span);
+        });
+    }
+
+    [LoggerMessage(
+        LogLevel.Error,
+        "callers of {Method} get a set or a dictionary without its comparer, because "
+        + CollectionShape.KnowsNoOtherComparer)]
+    private static partial void LogUnknownComparer(ILogger logger, ClassMethod method);
+
+    private static bool HasSpelling(ReadOnlyMemory<byte> bytes, ClassRules rules) =>
+        rules.HasDefaultSerializer && Spelling.MayBeIn(bytes.Span);
+
+    private static ReadOnlyMemory<byte> Plainly(ClassSerializer serializer, ReadOnlyMemory<byte> bytes, Type type)
+    {
+        // The constructors must not take random numbers from the command.
+        using var context = new CallContext(Replicated.Version);
+        try
+        {
+            return GraphWriter.EncodePlainly(Decode(serializer, bytes, type), type, serializer.Format!);
+        }
+        catch (Exception unfit) when (unfit is InvalidDataException or NotSupportedException
+            && !LocalFailures.Include(unfit))
+        {
+            // A value with a cycle has no other form.
+            return bytes;
+        }
+    }
+
+    private CallOutcome Returning(object? value, ClassRules rules)
+    {
+        var context = CallContext.Current!;
+        context.HasDroppedComparer = context.HasUnknownComparer = false;
+        var outcome = IsVoid || IsQuery
+            ? new CallOutcome(Returned(rules.Answers))
+            : OutcomeOf(Returned(rules.AsLogged.Results), rules);
+        if (context.HasDroppedComparer)
+            outcome = outcome with { Result = Returned(rules.Results), AsLogged = outcome.Result };
+        if (context is { HasUnknownComparer: true, Telemetry: var (logger, _) } && !_hasLoggedComparer)
+        {
+            _hasLoggedComparer = true;
+            LogUnknownComparer(logger, this);
+        }
+
+        return outcome;
+
+        KvResult Returned(ClassSerializer serializer) =>
+            Result(IsVoid ? [] : serializer.Serialize(value, Info.ReturnType)) with { Succeeded = true };
+    }
+
     private CallOutcome Invoke(object instance, KvRequest request, ClassRules rules, object?[]? arguments)
     {
         long allocatedBefore = 0;
@@ -184,12 +263,11 @@ internal sealed class ClassMethod
             allocatedBefore = GC.GetAllocatedBytesForCurrentThread();
             var value = Info.Invoke(instance, BindingFlags.DoNotWrapExceptions, null, arguments, null);
             var growth = Growth();
-            var bytes = IsVoid ? [] : (IsQuery ? rules.Answers : rules.Results).Serialize(value, Info.ReturnType);
-            return new CallOutcome(Result(bytes) with { Succeeded = true }, growth);
+            return Returning(value, rules) with { GrowthBytes = growth };
         }
         catch (CommandRefusedException refusal)
         {
-            return new CallOutcome(Result(Encoding.UTF8.GetBytes(refusal.Message)));
+            return Refusal(refusal.Message);
         }
         catch (Exception failure)
         {

@@ -13,9 +13,12 @@ internal sealed class ClassRules
 
     // Null if this code reads no other calls than the version's own code does.
     private readonly Dictionary<string, Dictionary<string, string>>? _schemaForAdmission;
+    private readonly bool _refusesNewNames;
 
-    public ClassRules(ReplicatedClass replicated, HostedVersion version, bool refusesNewNames = false)
+    public ClassRules(
+        ReplicatedClass replicated, HostedVersion version, bool refusesNewNames = false, bool dropsComparers = false)
     {
+        _refusesNewNames = refusesNewNames;
         _class = replicated;
         Version = version;
         var schema = Number > 0 ? ClassSchema.Parse(version.Schema) : null;
@@ -23,6 +26,7 @@ internal sealed class ClassRules
         _members = new StoredFormat(Number, StoredUse.State, has);
         _hasAllFields = new(() => Number == 0 || _class.Schema!.RequireFit(version, _class.Newest.Number));
         _hasRanges = schema?.ContainsKey(ClassSchema.Ranges) == true;
+        KeyLifetimeMs = 1000L * (schema is null ? 0 : ClassSchema.KeySecondsIn(schema));
         var differs = Number < _class.Newest.Number
             || (_hasRanges && (version != _class.Newest || _class.Schema!.KeepsRemovedFlags));
         _schemaForAdmission = differs && !replicated.HasOwnSerializer ? schema : null;
@@ -33,8 +37,12 @@ internal sealed class ClassRules
         Results = Create(StoredUse.Result);
         Answers = replicated.SerializerFor(new StoredFormat(Number, StoredUse.Result) { InForce = _members });
 
-        ClassSerializer Create(StoredUse use) =>
-            replicated.SerializerFor(new StoredFormat(Number, use, hasField) { RefusesNewNames = refusesNewNames });
+        ClassSerializer Create(StoredUse use) => replicated.SerializerFor(
+            new StoredFormat(Number, use, hasField)
+            {
+                RefusesNewNames = refusesNewNames,
+                DropsComparers = dropsComparers,
+            });
     }
 
     public HostedVersion Version { get; }
@@ -53,6 +61,15 @@ internal sealed class ClassRules
 
     /// <summary>The same rules with <see cref="StoredFormat.RefusesNewNames"/>.</summary>
     public ClassRules WithoutNewNames => field ??= new ClassRules(_class, Version, refusesNewNames: true);
+
+    /// <summary>The same rules with <see cref="StoredFormat.DropsComparers"/>.</summary>
+    public ClassRules AsLogged => field ??= new ClassRules(_class, Version, _refusesNewNames, dropsComparers: true);
+
+    /// <summary>How long the version keeps an idempotency key; 0: it takes none.</summary>
+    public long KeyLifetimeMs { get; }
+
+    /// <summary>Whether the bytes of values have a form that this library knows.</summary>
+    public bool HasDefaultSerializer => !_class.HasOwnSerializer;
 
     /// <summary>Whether this code still has every field of the version.</summary>
     public bool HasAllFields => _hasAllFields.Value;

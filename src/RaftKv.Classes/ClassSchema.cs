@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using RaftKv.Classes.Json;
 using RaftKv.KeyValue;
@@ -11,13 +12,16 @@ namespace RaftKv.Classes;
 /// </summary>
 /// <remarks>
 /// As text, it is a JSON object of types, each with the names and the descriptions of its members. A <i>case</i> is an
-/// enum member or a derived type. Results follow from the logged text, so they do not depend on a server's release.
-/// And a version begins only when its members report the same text, so none has an older release then.
+/// enum member, a derived type or a type of a union. Results follow from the logged text, so they do not depend on a
+/// server's release. And a version begins only when its members report the same text, so none of them is older.
 /// </remarks>
 internal sealed class ClassSchema
 {
     /// <summary>The entry for the <see cref="ArgumentRanges"/>. A stored version may have none.</summary>
     public const string Ranges = "(ranges)";
+
+    /// <summary>The entry whose only member is the seconds of the <see cref="IdempotencyKeysAttribute"/>.</summary>
+    public const string Keys = "(idempotency keys)";
 
     /// <summary>The name of the class itself, which may change freely.</summary>
     private const string Root = "this";
@@ -26,14 +30,16 @@ internal sealed class ClassSchema
 
     private readonly Type _root;
     private readonly bool _hasOwnSerializer;
+    private readonly int _keySeconds;
     private readonly Dictionary<string, ClassMethod> _commands = [];
     private readonly Dictionary<string, (Type Type, Members Members)> _types = [];
     private readonly HashSet<(Type Type, StoredUse Use)> _visited = [];
     private readonly HashSet<(ClassMethod Command, Type Type)> _inArguments = [];
 
     /// <exception cref="NotSupportedException">A member cannot be stored exactly; the message names it.</exception>
-    public ClassSchema(Type root, IEnumerable<ClassMethod> methods, bool hasOwnSerializer)
+    public ClassSchema(Type root, IEnumerable<ClassMethod> methods, bool hasOwnSerializer, int keySeconds)
     {
+        _keySeconds = keySeconds;
         _root = root;
         _hasOwnSerializer = hasOwnSerializer;
         Visit(root, StoredUse.State, root.Name);
@@ -67,6 +73,10 @@ internal sealed class ClassSchema
 
     public static Dictionary<string, Members> Parse(string text) =>
         JsonSerializer.Deserialize<Dictionary<string, Members>>(text)!;
+
+    /// <returns>0 if the version takes no idempotency keys.</returns>
+    public static int KeySecondsIn(Dictionary<string, Members> schema) =>
+        schema.TryGetValue(Keys, out var entry) ? int.Parse(entry.Keys.Single(), CultureInfo.InvariantCulture) : 0;
 
     /// <summary>The name of an argument among the members of the class.</summary>
     public static string ArgumentName(ClassMethod method, int position) => $"{method.Name}({position + 1})";
@@ -135,6 +145,8 @@ internal sealed class ClassSchema
         var hasAllFields = true;
         var schema = Parse(version.Schema);
         var hasRanges = schema.TryGetValue(Ranges, out var ranges);
+        if (own == version.Number && KeySecondsIn(schema) != _keySeconds)
+            throw new InvalidDataException("its [IdempotencyKeys] has changed, so raise the version");
         foreach (var (name, stored) in schema)
         {
             if (!_types.TryGetValue(name, out var now))
@@ -172,6 +184,8 @@ internal sealed class ClassSchema
             stored[name] = new(kept.ToDictionary(), StringComparer.Ordinal);
         }
 
+        if (_keySeconds > 0)
+            stored[Keys] = new(StringComparer.Ordinal) { [_keySeconds.ToString(CultureInfo.InvariantCulture)] = "" };
         return stored;
     }
 
@@ -233,6 +247,8 @@ internal sealed class ClassSchema
     private void AddPartOfArgument(ClassMethod command, Shape shape)
     {
         _inArguments.Add((command, shape.Type));
+        foreach (var (name, type) in (shape as UnionShape)?.Cases ?? [])
+            ArgumentRanges.Add(PlaceOf(shape.Type, name), type);
         if (shape is not ObjectShape { Type.IsAbstract: false } own || Shape.IsOfFramework(own.Type))
             return;
         foreach (var field in own.Fields)
@@ -264,6 +280,8 @@ internal sealed class ClassSchema
                 MembersOf(shape.Type)[name] = EnumMember;
         }
 
+        foreach (var name in (shape as UnionShape)?.Cases.Keys ?? [])
+            MembersOf(shape.Type)[name] = DerivedType;
         if (shape is not ObjectShape fields || Shape.IsOfFramework(shape.Type))
             return;
         var members = MembersOf(shape.Type);

@@ -66,6 +66,29 @@ public sealed class ReplicatedClient<T>
         SendAsync(call, cancellationToken);
 
     /// <summary>
+    /// Runs a command once for an idempotency key, whichever process calls. A further call with that key gets the first
+    /// result, refusal or failure, and changes nothing. The class needs <see cref="IdempotencyKeysAttribute"/>.
+    /// </summary>
+    /// <param name="key">Any text. It belongs to the method, and to the client's name if that has one.</param>
+    /// <param name="call">One call of a command. Each repetition must have the same arguments.</param>
+    /// <param name="cancellationToken">Ends the call.</param>
+    /// <exception cref="CommandRefusedException">
+    /// The method has refused the first call, or that call had other arguments.
+    /// </exception>
+    /// <exception cref="MethodFailedException">The method has thrown another exception.</exception>
+    /// <exception cref="ArgumentException">
+    /// The key is blank or has half of a surrogate pair, or the expression is no call of a command.
+    /// </exception>
+    public async Task<TResult> CallOnceAsync<TResult>(
+        string key, Expression<Func<T, TResult>> call, CancellationToken cancellationToken = default) =>
+        (TResult)(await SendOnceAsync(key, call, cancellationToken).OnLoopOrPool())!;
+
+    /// <summary>Runs a command without a result once for an idempotency key.</summary>
+    /// <inheritdoc cref="CallOnceAsync{TResult}"/>
+    public Task CallOnceAsync(string key, Expression<Action<T>> call, CancellationToken cancellationToken = default) =>
+        SendOnceAsync(key, call, cancellationToken);
+
+    /// <summary>
     /// Runs a query on one server, without asking the others. The answer may be old by any time. The client that a host
     /// provides asks its own server.
     /// </summary>
@@ -143,6 +166,20 @@ public sealed class ReplicatedClient<T>
         return method.IsQuery
             ? (method, [.. arguments.Select(CallExpressions.Evaluate)])
             : throw new ArgumentException($"{method} is a command, not a [Query].", nameof(call));
+    }
+
+    private async Task<object?> SendOnceAsync(string key, LambdaExpression call, CancellationToken cancellationToken)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(key);
+        ArgumentNullException.ThrowIfNull(call);
+        var (method, arguments) = _class.Parse(call);
+        if (method.IsQuery)
+            throw new ArgumentException($"{method} is a [Query], which needs no key.", nameof(call));
+        object?[] values = [.. arguments.Select(CallExpressions.Evaluate)];
+        var sender = new CallSender(
+            _class,
+            (request, token) => _clerk.ExecuteAsync(request.IsReadOnly ? request : KeyedCalls.Of(request, key), token));
+        return method.ValueOf(await sender.SendAsync(method, values, cancellationToken).OnLoopOrPool(), _class.Rules);
     }
 
     private async Task<object?> SendAsync(LambdaExpression call, CancellationToken cancellationToken)

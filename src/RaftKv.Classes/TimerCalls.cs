@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using RaftKv.Classes.Json;
 using RaftKv.KeyValue;
 
@@ -44,6 +45,21 @@ internal sealed class TimerCalls(ReplicatedClass replicated, ClassRules rules)
 
         (EndedTimer, CallOutcome?) Dropped(string reason) =>
             (new EndedTimer(timer, HasRun: false, $"is dropped, because {reason}"), null);
+    }
+
+    /// <summary>Hashes the pending timers without the <see cref="Spelling"/> of their arguments.</summary>
+    public ulong HashOfValues(ClassTimers timers)
+    {
+        using var context = new CallContext(rules.Number);
+        var hash = (ulong)timers.LastNumber;
+        foreach (var timer in timers.All)
+        {
+            var arguments = MethodOf(timer)?.PlainArgumentsOf(timer.Call, rules) ?? default;
+            hash = HashMixer.Mix(HashMixer.Mix(hash, (ulong)timer.Number), (ulong)timer.DueMs);
+            hash = XxHash3.HashToUInt64(arguments.Span, (long)XxHash3.HashToUInt64(timer.Call.Key.Span, (long)hash));
+        }
+
+        return hash;
     }
 
     /// <summary>Checks that this code can read a timer, if the version can hold it.</summary>

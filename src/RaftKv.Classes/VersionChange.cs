@@ -21,6 +21,7 @@ internal sealed class VersionChange
         var older = from.Number > 0 ? ClassSchema.Parse(from.Schema) : [];
         var newer = ClassSchema.Parse(to.Schema);
         _isUnknown = from.Number == 0 || !newer.Remove(ClassSchema.Ranges);
+        newer.Remove(ClassSchema.Keys);
         foreach (var (type, after) in newer)
         {
             if (!older.TryGetValue(type, out var before))

@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Collections.Frozen;
 using System.Collections.Immutable;
 using System.Reflection;
 using System.Runtime.CompilerServices;
@@ -10,6 +11,9 @@ internal class CollectionShape : Shape
 {
     public const string SortsByCulture =
         "strings are sorted by culture, which differs between machines; pass StringComparer.Ordinal";
+
+    public const string KnowsNoOtherComparer =
+        "the default serializer can store no comparer but StringComparer.Ordinal and OrdinalIgnoreCase";
 
     /// <summary>The memory of a collection beside its items.</summary>
     public const int EmptyBytes = 80;
@@ -71,7 +75,7 @@ internal class CollectionShape : Shape
         var isImmutable = this is ImmutableShape;
         if (!type.IsArray && !isImmutable)
             _add = type.GetMethod(_addMethods[type.GetGenericTypeDefinition()], ItemTypes);
-        _comparer = type.GetProperty(isImmutable ? "KeyComparer" : "Comparer");
+        _comparer = type.GetProperty(isImmutable && !IsFrozen(type) ? "KeyComparer" : "Comparer");
         _heapItems = type.GetProperty(nameof(PriorityQueue<,>.UnorderedItems));
         _defaultComparer =
             _comparer?.GetValue(isImmutable ? ImmutableShape.EmptyOf(type) : Activator.CreateInstance(type));
@@ -107,6 +111,9 @@ internal class CollectionShape : Shape
     /// <summary>Whether equal collections may list their items in different orders.</summary>
     public bool IsUnordered { get; }
 
+    /// <summary>Whether it is a set or a dictionary whose order, if it has one, follows from its keys.</summary>
+    public bool IsKeyed => IsUnordered || Kind.Contains("Sorted", StringComparison.Ordinal);
+
     /// <summary>Whether <see cref="Add"/> calls methods of the keys, which may read any of their fields.</summary>
     public bool ComparesObjects => _comparer is not null && Of(KeyType) is not LeafShape;
 
@@ -130,7 +137,14 @@ internal class CollectionShape : Shape
     public static bool IsHashTable(Type type) => type.IsGenericType
         && type.GetGenericTypeDefinition() is var generic
         && (generic == typeof(Dictionary<,>) || generic == typeof(HashSet<>)
-            || generic == typeof(ImmutableDictionary<,>) || generic == typeof(ImmutableHashSet<>));
+            || generic == typeof(ImmutableDictionary<,>) || generic == typeof(ImmutableHashSet<>) || IsFrozen(type));
+
+    /// <returns><see langword="null"/> if the comparer cannot be stored.</returns>
+    public static string? NameOfComparer(object? comparer) =>
+        Comparers.FirstOrDefault(one => one.Value.Equals(comparer)).Key;
+
+    public static bool IsFrozen(Type type) => type.IsGenericType && type.GetGenericTypeDefinition() is var generic
+        && (generic == typeof(FrozenSet<>) || generic == typeof(FrozenDictionary<,>));
 
     /// <summary>The items in the order for <see cref="Add"/>. Only those of a dictionary have values.</summary>
     public IEnumerable<DictionaryEntry> ItemsOf(object collection)
@@ -165,6 +179,9 @@ internal class CollectionShape : Shape
         // The compiler makes an immutable list of a collection expression.
         if (type == Type || (mayCopy && !NeedsVersion) || type.Name.StartsWith("<>z__Read", StringComparison.Ordinal))
             return this;
+        // Behind an interface, an argument or a result is a copy, which every release can read.
+        if (type.Namespace == typeof(FrozenSet<>).Namespace && (!mayCopy || IsFrozen(Type)))
+            type = ObjectShape.AncestryOf(type).FirstOrDefault(IsFrozen) ?? type;
         if (TryOf(type) is CollectionShape actual && actual.ItemTypes.SequenceEqual(ItemTypes))
             return actual;
         return mayCopy ? this : throw NoCopy(type);
@@ -185,11 +202,14 @@ internal class CollectionShape : Shape
     public virtual string? ComparerOf(object collection)
     {
         var comparer = Type.IsInstanceOfType(collection) ? _comparer?.GetValue(collection) : _defaultComparer;
-        if (Equals(comparer, _defaultComparer))
-            return null;
-        return Comparers.FirstOrDefault(known => known.Value.Equals(comparer)).Key ?? throw new NotSupportedException(
-            "the default serializer can store no comparer but StringComparer.Ordinal and OrdinalIgnoreCase");
+        return Equals(comparer, _defaultComparer)
+            ? null
+            : NameOfComparer(comparer) ?? throw new NotSupportedException(KnowsNoOtherComparer);
     }
+
+    /// <summary>The comparer that a copy of this shape must get; <see langword="null"/> if there is none.</summary>
+    public object? ForeignComparerOf(object collection) =>
+        IsUnordered && !Type.IsInstanceOfType(collection) ? ForeignComparers.Of(collection, KeyType) : null;
 
     /// <summary>A class that gets its first version keeps its sorted strings, in an order of all machines.</summary>
     public string? ExactComparer(string? stored) =>

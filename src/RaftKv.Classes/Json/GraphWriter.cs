@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Text;
 using System.Collections;
 using System.IO.Hashing;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using RaftKv.KeyValue;
@@ -48,9 +49,11 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
     private readonly Queue<(object Value, Shape Shape)> _deferred = [];
     private readonly HeapGuard? _guard = HeapGuard.Current;
     private List<FieldHash>? _hashes;
+    private HashSet<object>? _shared;
     private RepeatedValues? _repeated;
     private RemovedCases? _removed;
     private bool _isSearch;
+    private bool _isPlain;
     private int _count;
     private long _heapBytes;
     private long _textBytes;
@@ -71,6 +74,16 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         return sink.ToArray();
     }
 
+    /// <summary>Encodes a value without its <see cref="Spelling"/>. Most values have the same bytes as ever.</summary>
+    /// <exception cref="NotSupportedException">It has a cycle, or would be longer than a result.</exception>
+    public static byte[] EncodePlainly(object? value, Type type, StoredFormat format)
+    {
+        var sink = new JsonSink();
+        using var writer = new GraphWriter(sink, format) { _isPlain = true };
+        writer.WriteAll(value, type);
+        return sink.ToArray();
+    }
+
     /// <summary>Measures a state and hashes its fields, without keeping its bytes.</summary>
     /// <remarks>On the way, <c>removed</c> sees most values that its version keeps, and no others.</remarks>
     /// <exception cref="NotSupportedException">A part cannot be stored; the message names its field.</exception>
@@ -78,8 +91,12 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
     {
         var sink = new JsonSink(new XxHash3());
         using var writer = new GraphWriter(sink, format) { _hashes = [], _removed = removed };
+        writer._shared = new(ReferenceEqualityComparer.Instance);
         writer.WriteAll(value, type);
-        return new StateSurvey(sink.Length, writer._heapBytes, [.. writer._hashes, new("linked objects", sink.Hash())]);
+        using var hasher = new ValueHasher(format, writer._shared);
+        var values = hasher.OfFields(value, ((ObjectShape)Shape.Of(type)).ShapeOf(value));
+        var fields = writer._hashes.Zip(values, (field, hash) => field with { ValueHash = hash });
+        return new StateSurvey(sink.Length, writer._heapBytes, [.. fields, new("linked objects", sink.Hash(), 0)]);
     }
 
     /// <summary>Shows <paramref name="removed"/> all the values of a state that its version keeps.</summary>
@@ -111,6 +128,26 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         catch (NotSupportedException)
         {
             return $"({Shape.NameOf(type)})";
+        }
+    }
+
+    /// <summary>Puts the items of a hash table into an order that is the same on all servers.</summary>
+    /// <remarks>It tells <c>wroteLongKey</c> the length of each long key that it had to encode.</remarks>
+    public static IEnumerable<DictionaryEntry> SortedByKey(
+        IEnumerable<DictionaryEntry> items, Type type, StoredFormat format, Action<int>? wroteLongKey = null)
+    {
+        if (type == typeof(int) || type == typeof(long))
+            return items.OrderBy(item => Convert.ToInt64(item.Key, null));
+        if (type.IsPrimitive || (type.IsEnum && !format.IsExact) || type == typeof(Guid))
+            return items.OrderBy(item => item.Key);
+        return items.OrderBy(item => item.Key as string ?? SortKeyOf(item.Key), StringComparer.Ordinal);
+
+        string SortKeyOf(object? key)
+        {
+            var bytes = Encode(key, type, format, isSortKey: true);
+            if (bytes.Length >= LongKeyBytes)
+                wroteLongKey?.Invoke(bytes.Length);
+            return Encoding.UTF8.GetString(bytes);
         }
     }
 
@@ -148,6 +185,8 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
                 + "keep them in a list, or link them by a class with a field that is not readonly");
         }
 
+        if (_isPlain && Position > ClassMethod.MaxResultBytes)
+            throw new NotSupportedException("it is too long without its references");
         if (value is null)
         {
             _json.WriteNullValue();
@@ -164,6 +203,7 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
                 break;
             case LeafShape leaf:
                 _heapBytes += value is string text ? Shape.HeaderBytes + (sizeof(char) * text.Length) : 0;
+                _heapBytes += value is ReadOnlyMemory<byte> memory ? Shape.HeaderBytes + memory.Length : 0;
                 _textBytes += sizeof(char) * (long)((value as string)?.Length ?? 0);
                 leaf.Write(_json, value, format);
                 break;
@@ -176,8 +216,14 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
             case ObjectShape declared:
                 WriteObject(value, declared);
                 break;
+            case UnionShape union:
+                WriteUnion(value, union);
+                break;
         }
 
+        // Only a cycle meets a value again while it is being written.
+        if (_isPlain)
+            _references.Remove(value);
         _repeated?.Wrote(value, shape, start, Position, Field);
         if (_guard is not null)
             ReportTo(_guard);
@@ -205,6 +251,20 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         _heapBytes += Shape.HeaderBytes + array.Length;
         _json.WriteBase64StringValue(array);
         _references.Add(array, Position - Base64.GetMaxEncodedToUtf8Length(array.Length) - "\"\"".Length);
+    }
+
+    private void WriteUnion(object value, UnionShape union)
+    {
+        _json.WriteStartObject();
+        if (union.CaseOf(value) is var (name, type, content))
+        {
+            _heapBytes += type.IsValueType ? Shape.HeaderBytes + RuntimeHelpers.SizeOf(type.TypeHandle) : 0;
+            _json.WriteString(Subtype, name);
+            _json.WritePropertyName(UnionShape.Content);
+            Write(content, type);
+        }
+
+        _json.WriteEndObject();
     }
 
     private void WriteObject(object value, ObjectShape declared)
@@ -266,10 +326,10 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
             && shape is not ImmutableShape;
         if (hasIdentity && TryWriteReference(value))
             return;
-        var comparer = shape.ComparerOf(value);
+        var comparer = shape.ComparerOf(value) ?? (isExactState ? null : KeepForeignComparer(value, shape));
         if (comparer is null && shape.SortsText && format is { IsExact: true, Use: not StoredUse.Result })
             throw new NotSupportedException(CollectionShape.SortsByCulture);
-        var isWrapped = comparer is not null || shape.Type != declared.Type;
+        var isWrapped = !_isPlain && (comparer is not null || shape.Type != declared.Type);
         if (isWrapped)
             _json.WriteStartObject();
         else
@@ -278,9 +338,9 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         // The reader cannot create an array before it knows the length.
         var isDeferred =
             TryDefer(value, shape, hasIdentity && value is not Array && _json.CurrentDepth > DeferralDepth);
-        if (shape.Type != declared.Type)
+        if (isWrapped && shape.Type != declared.Type)
             _json.WriteString(Subtype, shape.Kind);
-        if (comparer is not null)
+        if (isWrapped && comparer is not null)
             _json.WriteString(Comparer, comparer);
         if (isWrapped)
             _json.WriteStartArray(Items);
@@ -291,6 +351,25 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
             _json.WriteEndObject();
     }
 
+    private string? KeepForeignComparer(object collection, CollectionShape copy)
+    {
+        if (copy.ForeignComparerOf(collection) is not { } comparer)
+            return null;
+        if (format.DropsComparers)
+        {
+            CallContext.Current?.HasDroppedComparer = true;
+            return null;
+        }
+
+        if (CollectionShape.NameOfComparer(comparer) is { } name)
+            return name;
+        if (format.Use != StoredUse.Result)
+            throw new NotSupportedException(CollectionShape.KnowsNoOtherComparer);
+        // The method has run, so its caller must get the result.
+        CallContext.Current?.HasUnknownComparer = true;
+        return null;
+    }
+
     private void WriteItems(object collection, CollectionShape shape)
     {
         // A key may refer to its own table, whose order is being decided.
@@ -299,7 +378,9 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         var types = shape.ItemTypes;
         var items = shape.ItemsOf(collection);
         _heapBytes += CollectionShape.EmptyBytes;
-        foreach (var (key, value) in shape.IsUnordered ? SortedByKey(items, types[0]) : items)
+        if (shape.IsUnordered)
+            items = SortedByKey(items, types[0], format, bytes => _guard?.Wrote(Field, bytes));
+        foreach (var (key, value) in items)
         {
             _heapBytes += shape.ItemBytes;
             if (types.Length == 1)
@@ -315,29 +396,10 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
         }
     }
 
-    private IEnumerable<DictionaryEntry> SortedByKey(IEnumerable<DictionaryEntry> items, Type type)
-    {
-        if (type == typeof(int) || type == typeof(long))
-            return items.OrderBy(item => Convert.ToInt64(item.Key, null));
-        if (type.IsPrimitive || (type.IsEnum && !format.IsExact) || type == typeof(Guid))
-            return items.OrderBy(item => item.Key);
-        return items.OrderBy(item => SortKeyOf(item.Key, type), StringComparer.Ordinal);
-    }
-
-    private string SortKeyOf(object? key, Type type)
-    {
-        if (key is string text)
-            return text;
-        var bytes = Encode(key, type, format, isSortKey: true);
-        if (bytes.Length >= LongKeyBytes)
-            _guard?.Wrote(Field, bytes.Length);
-        return Encoding.UTF8.GetString(bytes);
-    }
-
     /// <summary>A value without an identity is written each time that it occurs, so a cycle would never end.</summary>
     private bool TryDefer(object value, Shape shape, bool hasIdentity)
     {
-        if (!hasIdentity || _json.CurrentDepth < DeferralDepth)
+        if (!hasIdentity || _isPlain || _json.CurrentDepth < DeferralDepth)
             return false;
         _deferred.Enqueue((value, shape));
         return true;
@@ -381,6 +443,11 @@ internal sealed class GraphWriter(JsonSink sink, StoredFormat format, bool isSor
     {
         if (!_references.TryGetValue(value, out var reference))
             return false;
+        if (_isPlain)
+            throw new NotSupportedException("it has a cycle");
+        // The line of a deferred value begins with a reference, too.
+        if (_json.CurrentDepth > 1 || _path.Count > 0)
+            _shared?.Add(value);
         _json.WriteStartObject();
         _json.WriteNumber(format.IsExact ? Offset : Reference, reference);
         _json.WriteEndObject();

@@ -16,6 +16,7 @@ internal class LeafShape(Type type) : Shape(type)
     [
         typeof(string), typeof(byte[]), typeof(decimal), typeof(Int128), typeof(UInt128), typeof(Guid), typeof(Uri),
         typeof(DateTime), typeof(DateTimeOffset), typeof(DateOnly), typeof(TimeOnly), typeof(TimeSpan), typeof(Version),
+        typeof(ReadOnlyMemory<byte>),
     ];
 
     public static JsonSerializerOptions Options { get; } = new()

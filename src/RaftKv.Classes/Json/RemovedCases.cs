@@ -22,6 +22,7 @@ internal sealed class RemovedCases(StoredFormat newer)
             EnumShape members => members.NamesOf(value, format).FirstOrDefault(one => !newer.Has(members.Type, one)),
             ObjectShape root when root.ShapeOf(value) is var shape && shape != root
                 && !newer.Has(root.Type, shape.Name) => shape.Name,
+            UnionShape union when union.CaseOf(value) is var (ofCase, _, _) && !newer.Has(union.Type, ofCase) => ofCase,
             _ => null,
         };
         if (name is not null)

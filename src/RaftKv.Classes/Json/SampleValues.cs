@@ -22,6 +22,10 @@ internal static class SampleValues
         {
             case EnumShape shape:
                 return Enum.ToObject(shape.Type, (int)size);
+            case NumberShape shape:
+                return shape.From((int)size);
+            case UnionShape { Cases: { Count: > 0 } cases } shape when depth < MaxDepth:
+                return shape.With(Of(cases.GetValueAtIndex((int)size % cases.Count), size, depth + 1));
             case LeafShape shape:
                 return LeafOf(shape.Type, size switch { SampleSize.Empty => 0, SampleSize.One => 1, _ => 127 });
             case CollectionShape shape when depth < MaxDepth:
@@ -46,7 +50,7 @@ internal static class SampleValues
             new string('a', number), new byte[number], (Int128)number, (UInt128)number, new Version(number, 0),
             new Guid(number, 0, 0, new byte[8]), new Uri($"urn:sample:{number}"), DateTime.UnixEpoch.AddYears(number),
             DateTimeOffset.UnixEpoch.AddYears(number), DateOnly.FromDayNumber(number), new TimeOnly(number),
-            TimeSpan.FromHours(number),
+            TimeSpan.FromHours(number), new ReadOnlyMemory<byte>(new byte[number]),
         ];
         return Array.Find(special, type.IsInstanceOfType) ?? Convert.ChangeType(number, type, null);
     }

@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace RaftKv.Classes.Json;
 
-/// <summary>How the values of one type are stored: as a leaf of System.Text.Json, by items, or by fields.</summary>
+/// <summary>How the values of one type are stored: as a leaf of JSON, by items, by fields, or as a case.</summary>
 internal abstract class Shape(Type type)
 {
     /// <summary>The deepest nesting in a line of JSON. The stack of a loop has room for it.</summary>
@@ -79,6 +79,8 @@ internal abstract class Shape(Type type)
     {
         if (Nullable.GetUnderlyingType(type) is { } underlying)
             return Of(underlying);
+        if (((Shape?)NumberShape.TryCreate(type) ?? UnionShape.TryCreate(type)) is { } special)
+            return special;
         if (LeafShape.Fits(type))
             return type.IsEnum ? new EnumShape(type) : new LeafShape(type);
         return CollectionShape.TryCreate(type) is { } collection ? collection : new ObjectShape(type);

@@ -46,6 +46,12 @@ internal sealed class StoredFormat(int version, StoredUse use, Func<Type, string
     /// <summary>Whether an enum member that is newer than the version is refused, and not stored as a number.</summary>
     public bool RefusesNewNames { get; init; }
 
+    /// <summary>
+    /// Whether a copied set or dictionary loses its comparer, as in release 0.13.0. The writer then tells the
+    /// <see cref="CallContext"/>.
+    /// </summary>
+    public bool DropsComparers { get; init; }
+
     /// <summary>The members of the version in force, if this is the format of its queries' results.</summary>
     public StoredFormat? InForce { get; init; }
 
