@@ -67,6 +67,16 @@ public sealed class ProgramTest
     /// </summary>
     public ProgramTest With(FaultKinds faults) => With(_options with { Faults = faults });
 
+    /// <summary>
+    /// Adds a fault that strikes once in each seed, when its request or answer passes. The test fails if it strikes in
+    /// no seed. For a regression test, switch the random faults off with <c>With(FaultKinds.None)</c>.
+    /// </summary>
+    public ProgramTest Once(ScriptedFault fault)
+    {
+        ArgumentNullException.ThrowIfNull(fault);
+        return With(_options with { Script = [.. _options.Script ?? [], fault.Script] });
+    }
+
     /// <summary>Sets the time for which faults occur. Without this call, it is 20 seconds.</summary>
     public ProgramTest During(TimeSpan duration) => With(_options with { Duration = duration });
 
@@ -174,8 +184,8 @@ public sealed class ProgramTest
     }
 
     /// <summary>
-    /// Sets who receives a line on the progress, about every ten seconds, and the summary with its notes. Without this
-    /// call, it is the terminal.
+    /// Sets who receives a line on the progress, about every ten seconds, and the summary with its faults and notes.
+    /// Without this call, it is the terminal.
     /// </summary>
     public ProgramTest WithProgress(Action<string> progress)
     {
@@ -187,8 +197,8 @@ public sealed class ProgramTest
     /// <param name="firstSeed">The first seed.</param>
     /// <param name="lastSeed">The last seed.</param>
     /// <exception cref="ProgramTestException">
-    /// A seed has failed or is undecided, a condition of <see cref="Sometimes"/> was never true, or no seed has
-    /// finished a deployment while the client worked.
+    /// A seed has failed or is undecided, a condition of <see cref="Sometimes"/> was never true, a fault of
+    /// <see cref="Once"/> has never struck, or no seed has finished a deployment while the client worked.
     /// </exception>
     /// <exception cref="InvalidOperationException">A program is missing, or a setting is wrong.</exception>
     public void Run(ulong firstSeed = 1, ulong lastSeed = 100)
@@ -225,13 +235,26 @@ public sealed class ProgramTest
             throw new ProgramTestException(seed, string.Join('\n', lines.OfType<string>()));
         }
 
-        foreach (var line in SweepFigures.Deployments(deployments))
+        var faults = SweepResult.Sum(results.SelectMany(result => result.Faults));
+        foreach (var line in SweepFigures.Faults(faults).Concat(SweepFigures.Deployments(deployments)))
             Progress(line);
+        foreach (var script in _options.Script ?? [])
+            RequireStrike(script, results);
         if (DeploymentCount.ProblemOf(deployments) is { } missed)
             throw new ProgramTestException(null, missed);
         if (unreached is [var name, ..])
             throw new ProgramTestException(
                 null, $"{name}: the condition was never true in seeds {firstSeed} to {lastSeed}");
+    }
+
+    private void RequireStrike(FaultScript script, IEnumerable<SeedResult> results)
+    {
+        var problems = results.SelectMany(result => result.Expectations.Where(each => each.Name == $"{script}").Take(1))
+            .Select(each => each.Problem).ToList();
+        if (!problems.Contains(null))
+            throw new ProgramTestException(null, $"{script} has never struck: {problems.FirstOrDefault()}");
+        Progress($"Scripted    {script} in {problems.Count(problem => problem is null)} of "
+            + SweepReport.Count(problems.Count, "seed"));
     }
 
     private ProgramTest With(ProgramOptions options) => new(options) { Jobs = Jobs, Progress = Progress };

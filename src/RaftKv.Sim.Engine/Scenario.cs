@@ -219,18 +219,21 @@ public abstract class Scenario
             scheduler.Adopt();
             escapes?.Adopt();
             prepare?.Invoke(run.World);
+            var outside = SynchronizationContext.Current;
+            SynchronizationContext.SetSynchronizationContext(scheduler.Context);
             try
             {
                 Play(run, schedule.Settings);
                 run.CheckThatItRan();
-                run.CheckDemands();
+                run.Demands.CheckAtEnd();
             }
             catch (Exception failure)
             {
                 scheduler.Fail(null, failure);
             }
 
-            run.CheckTasks();
+            SynchronizationContext.SetSynchronizationContext(outside);
+            run.Demands.CheckTasks();
         }
     }
 

@@ -1,4 +1,5 @@
 using RaftKv.Linearizability;
+using RaftKv.Linearizability.Models;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
 
@@ -32,6 +33,9 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
 
     int IScenarioHistory.Unknown => _calls.Count(call => call.IsOpen);
 
+    bool IScenarioHistory.HasOnlyWrites =>
+        _calls.TrueForAll(call => call.Input is KvInput { Kind: KvKind.Put or KvKind.Append });
+
     IEnumerable<CallKind> IScenarioHistory.Kinds => _calls.Select(
         call => new CallKind(call.Origin?.Name, CallKind.Of(call.Input), call.Operation.Outcome.IsKnown));
 
@@ -45,7 +49,8 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
         ArgumentNullException.ThrowIfNull(input);
         var host = _run.World.Scheduler.Current?.Index;
         var operation = new Operation<TInput, TOutput>(HostNames.ClientOf(host), input, _clock.Call());
-        var call = new HistoryCall<TInput, TOutput>(this, operation, _run.NameNextCall(), RepeatedOperation.Claim());
+        var call = new HistoryCall<TInput, TOutput>(
+            this, operation, _run.Demands.NameNextCall(), RepeatedOperation.Claim());
         _calls.Add(call);
         Remark("calls", call);
         return call;
@@ -71,7 +76,7 @@ public sealed class ScenarioHistory<TInput, TOutput> : IScenarioHistory
         var marked =
             from call in violation.Excerpt.Select(index => calls[index])
             select new WrongCall(call.Name, call.Operation.Client, call.Input is KvInput input ? input.Key : null);
-        _run.FailAtAnswer(violation.At, new(_property, details), marked);
+        _run.Demands.FailAtAnswer(violation.At, new(_property, details), marked);
     }
 
     internal long TimeOfReturn() => _clock.Return();
@@ -98,6 +103,9 @@ internal interface IScenarioHistory
     int Returned { get; }
 
     int Unknown { get; }
+
+    /// <summary>Whether no call has an answer that says anything about the state.</summary>
+    bool HasOnlyWrites { get; }
 
     IEnumerable<CallKind> Kinds { get; }
 

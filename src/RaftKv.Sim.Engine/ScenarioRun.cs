@@ -1,4 +1,5 @@
 using RaftKv.Diagnostics;
+using RaftKv.Linearizability;
 using RaftKv.Platform;
 using RaftKv.Sim.Faults;
 using RaftKv.Sim.World;
@@ -6,7 +7,7 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim;
 
 /// <summary>One run of a <see cref="Scenario"/>: a world, with the faults and operations of a schedule.</summary>
-public sealed partial class ScenarioRun
+public sealed class ScenarioRun
 {
     /// <summary>
     /// Code may await a task late, after a wait that a fault prolongs. Faults last a few time scales.
@@ -17,6 +18,7 @@ public sealed partial class ScenarioRun
     private readonly List<RepeatedOperation> _operations = [];
     private readonly List<FaultInjector> _injectors = [];
     private readonly List<string> _checks = [];
+    private int _lastingPartitions;
 
     internal ScenarioRun(Schedule schedule, bool recordsTrace, bool recordsIncidents, EscapeDetector? escapes)
     {
@@ -32,6 +34,7 @@ public sealed partial class ScenarioRun
         {
             HasScenario = true,
         };
+        Demands = new ScenarioDemands(this, _operations, schedule.Scenario.RunsUserCode);
         World.Scheduler.Tasks?.Root = this;
         World.Scheduler.Tasks?.Grace = Faults.TimeScale * TimeScalesToAwait;
         World.Trace.States = recordsTrace ? [] : null;
@@ -46,6 +49,8 @@ public sealed partial class ScenarioRun
 
     /// <summary>The seed of the run.</summary>
     public ulong Seed => _schedule.Seed;
+
+    internal ScenarioDemands Demands { get; }
 
     /// <summary>Whether somebody reads the trace, so that the result should explain the failure.</summary>
     internal bool IsTraced => World.Trace.States is not null;
@@ -147,6 +152,131 @@ public sealed partial class ScenarioRun
         Repair(servers);
     }
 
+    /// <summary>
+    /// Cuts a random minority of the servers off, until <see cref="SimWorld.Heal"/>. The minority cannot send, cannot
+    /// receive, or both, or it loses single links. In some seeds, clients still reach it. Call this between
+    /// <see cref="RunWithFaults"/> and <see cref="Eventually"/>, if a majority must make progress by itself.
+    /// </summary>
+    /// <param name="servers">At least three servers.</param>
+    /// <param name="isTotal">
+    /// True if nothing may pass between the minority and the majority. Use it for a protocol that does not claim to
+    /// survive one-way links.
+    /// </param>
+    /// <returns>
+    /// The servers that reach each other and all clients. These are all servers if <c>minimize</c> has left the
+    /// partition out.
+    /// </returns>
+    /// <exception cref="ArgumentException">There are fewer than three servers, or one occurs twice.</exception>
+    public IReadOnlyList<SimNode> CutOffMinority(IReadOnlyList<SimNode> servers, bool isTotal = false)
+    {
+        ArgumentNullException.ThrowIfNull(servers);
+        if (servers.Count < 3 || servers.Intersect(World.Nodes).Count() < servers.Count)
+            throw new ArgumentException("Name at least three different servers of this run.", nameof(servers));
+        var incident = Lanes.Services.LastingPartitions.Incident(++_lastingPartitions);
+        if (World.Failure is not null || !World.Decisions.Incidents.TryBegin(incident, World.Now.Ticks))
+            return servers;
+        var outer = World.Trace.Incident;
+        World.Trace.Incident = incident;
+        var majority = LastingPartition.Begin(World, servers, isTotal, World.Decisions.Stream(incident));
+        World.Trace.Incident = outer;
+        return majority;
+    }
+
+    /// <summary>
+    /// Creates a history that must be linearizable. The run checks it when the scenario has ended, and fails at the
+    /// first impossible answer. A sweep fails, too, if some kind of call never returns.
+    /// </summary>
+    /// <param name="model">How the object behaves if its operations run one at a time.</param>
+    public ScenarioHistory<TInput, TOutput> History<TState, TInput, TOutput>(IModel<TState, TInput, TOutput> model)
+        where TInput : notnull
+    {
+        ArgumentNullException.ThrowIfNull(model);
+        return Demands.History(model);
+    }
+
+    /// <summary>
+    /// Demands that a condition is true after every step from now on, and when the scenario has ended.
+    /// </summary>
+    /// <param name="property">The name in failures, such as "at most one node leads a term".</param>
+    /// <param name="condition">Is asked after each callback of a node. It must change nothing.</param>
+    /// <param name="details">Describes the state of the system for the failure; null: nothing does.</param>
+    public void Always(string property, Func<bool> condition, Func<string>? details = null)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(property);
+        ArgumentNullException.ThrowIfNull(condition);
+        Demands.Always(property, condition, details);
+    }
+
+    /// <summary>
+    /// Says that some operations are meant never to return. Otherwise a sweep fails if none of them does.
+    /// </summary>
+    /// <param name="operation">
+    /// The name that <see cref="Repeat"/> got, or the kind of a call that the failure names.
+    /// </param>
+    public void AllowUnanswered(string operation)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(operation);
+        Demands.AllowUnanswered(operation);
+    }
+
+    /// <summary>
+    /// Says that some requests are meant to get no answer. Otherwise a sweep fails if a node gets them and never serves
+    /// them, or if no reply has the type that the asking node waits for.
+    /// </summary>
+    /// <typeparam name="TRequest">The type of the requests, or a base type.</typeparam>
+    public void AllowUnanswered<TRequest>() => World.Network.Requests.Unanswered.Add(typeof(TRequest));
+
+    /// <summary>
+    /// Runs the world until a condition is true, and fails the seed if that takes too long. Call it after
+    /// <see cref="RunWithFaults"/>, because no system can make progress under all faults.
+    /// </summary>
+    /// <param name="property">The name in failures, such as "a leader is elected".</param>
+    /// <param name="within">The simulated time that the system gets.</param>
+    /// <param name="condition">Is asked at once and after each callback. It must change nothing.</param>
+    /// <param name="details">Describes the state of the system for the failure; null: nothing does.</param>
+    /// <exception cref="InvalidOperationException">The caller runs inside the world.</exception>
+    public void Eventually(string property, TimeSpan within, Func<bool> condition, Func<string>? details = null)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(property);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(within, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(within, TimeSpan.FromDays(36_525));
+        ArgumentNullException.ThrowIfNull(condition);
+        Demands.Eventually(property, within, condition, details);
+    }
+
+    /// <summary>
+    /// Lets a node try an operation again and again until it succeeds, and fails the seed if that takes too long.
+    /// Call it after <see cref="RunWithFaults"/>, when the operations of <see cref="Repeat"/> have stopped.
+    /// </summary>
+    /// <param name="property">The name in failures, such as "a write succeeds".</param>
+    /// <param name="within">The simulated time for all attempts.</param>
+    /// <param name="node">The node on whose loop the attempts run, one after the other.</param>
+    /// <param name="attempt">Gets the node's platform, and returns whether it has succeeded.</param>
+    /// <exception cref="InvalidOperationException">The caller runs inside the world, or the node is down.</exception>
+    public void EventuallySucceeds(
+        string property, TimeSpan within, SimNode node, Func<NodePlatform, Task<bool>> attempt)
+    {
+        ArgumentNullException.ThrowIfNull(node);
+        ArgumentNullException.ThrowIfNull(attempt);
+        Demands.EventuallySucceeds(property, within, node, attempt);
+    }
+
+    /// <summary>
+    /// Demands that a condition is true at some moment in at least one seed of a sweep. This shows that the scenario
+    /// reaches the case that it is about. Call it before <see cref="RunWithFaults"/>, so that every seed demands it.
+    /// </summary>
+    /// <param name="name">The name in the failure of the sweep, such as "two proposers compete".</param>
+    /// <param name="condition">
+    /// Is asked after each callback of a node until it is true, and when the scenario has ended. It must change
+    /// nothing.
+    /// </param>
+    public void Sometimes(string name, Func<bool> condition)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        ArgumentNullException.ThrowIfNull(condition);
+        Demands.Sometimes(name, condition);
+    }
+
     /// <summary>Fails the seed. Only the first failure of a run counts, and the world runs no further.</summary>
     /// <param name="property">
     /// The violated property, such as "no order is lost". <c>minimize</c> takes failures with the same name for the
@@ -230,7 +360,7 @@ public sealed partial class ScenarioRun
             Verdict = failure is not null ? SeedVerdict.Failed
                 : Undecided is not null ? SeedVerdict.Undecided
                 : SeedVerdict.Passed,
-            Violation = failure is null ? Undecided : $"{failure}{_unseenDiskError}",
+            Violation = failure is null ? Undecided : $"{failure}",
             Property = failure?.Property,
             Exception = failure?.Cause is { } cause and not InvariantViolationException
                 ? WorldFailure.WithoutControls($"{cause}")
@@ -252,7 +382,7 @@ public sealed partial class ScenarioRun
             UnknownOperations = _operations.Sum(operation => operation.Begun - operation.Ended),
             SimulatedTime = World.Now,
         };
-        result = WithDemands(result);
+        result = Demands.AddTo(result);
         return CompleteResult?.Invoke(result) ?? result;
     }
 

@@ -35,7 +35,7 @@ internal static class SystemCalls
         TryChangeSocketEventRegistration FcntlSetIsNonBlocking FcntlGetIsNonBlocking FcntlGetFD FcntlSetFD
         GetHostEntryForName FreeHostEntry GetNameInfo GetHostName
         GetSystemTimeAsTicks GetTimestamp GetLowResolutionTimestamp GetBootTimeTicks GetPid SchedGetCpu
-        GetCpuUtilization
+        GetCpuUtilization Kill
         GetNonCryptographicallySecureRandomBytes GetCryptographicallySecureRandomBytes
         EnablePosixSignalHandling DisablePosixSignalHandling SetPosixSignalHandler
         CryptoNative_GetRandomBytes CryptoNative_BioNewFile CryptoNative_SslWrite
@@ -70,7 +70,7 @@ internal static class SystemCalls
         """);
 
     private static readonly string[] _forbidden = Names("""
-        ForkAndExecProcess Kill WaitIdAnyExitedNoHangNoWait WaitPidExitedNoHang SchedSetAffinity SetPriority SetEUid
+        ForkAndExecProcess WaitIdAnyExitedNoHangNoWait WaitPidExitedNoHang SchedSetAffinity SetPriority SetEUid
         Pipe FcntlGetPipeSz FcntlSetPipeSz GetPeerID ReadStdin SysLog
         ShmOpen ShmUnlink MemfdCreate
         SymLink MkFifo MkNod FChflags LChflags

@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using System.Text;
 
 namespace RaftKv.Linearizability.Formats;
 
@@ -16,10 +17,26 @@ internal static class Content
     /// <summary>Decompresses the file if it is gzipped. Reading throws <see cref="InvalidDataException"/>.</summary>
     public static Stream Open(Stream file)
     {
-        var head = new byte[2];
-        head = head[..file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
-        var whole = new ReadOnlyStream(Concat(new MemoryStream(head), file));
+        var (head, whole) = Peek(file, 2);
         return head is [0x1F, 0x8B] ? Unzip(whole) : whole;
+    }
+
+    /// <summary>Like <see cref="Open"/>, for text in UTF-8, or in the encoding of its byte order mark.</summary>
+    /// <remarks>A reader that found the mark itself would silently replace invalid text.</remarks>
+    public static StreamReader OpenText(Stream file, DecoderFallback invalid, int bufferBytes)
+    {
+        var (head, whole) = Peek(Open(file), 4);
+        string[] names = ["utf-32", "utf-32BE", "utf-16", "utf-16BE"];
+        var name = names.FirstOrDefault(each => head.AsSpan().StartsWith(Encoding.GetEncoding(each).Preamble), "utf-8");
+        var encoding = Encoding.GetEncoding(name, EncoderFallback.ReplacementFallback, invalid);
+        return new StreamReader(whole, encoding, detectEncodingFromByteOrderMarks: false, bufferBytes);
+    }
+
+    private static (byte[] Head, Stream Whole) Peek(Stream file, int bytes)
+    {
+        var head = new byte[bytes];
+        head = head[..file.ReadAtLeast(head, head.Length, throwOnEndOfStream: false)];
+        return (head, new ReadOnlyStream(Concat(new MemoryStream(head), file)));
     }
 
     private static Reader Concat(Stream first, Stream second) =>

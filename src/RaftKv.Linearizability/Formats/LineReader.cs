@@ -15,9 +15,6 @@ internal sealed class LineReader(Stream content, string file)
 
     private static readonly byte[] _invalid = Encoding.UTF8.GetBytes(Invalid);
 
-    private static readonly Encoding _utf8 =
-        Encoding.GetEncoding("utf-8", EncoderFallback.ReplacementFallback, new DecoderReplacementFallback(Invalid));
-
     private readonly char[] _chunk = new char[ChunkChars];
     private readonly Encoder _encoder = Encoding.UTF8.GetEncoder();
     private byte[] _buffer = new byte[16 * 1024];
@@ -62,7 +59,10 @@ internal sealed class LineReader(Stream content, string file)
             return false;
         Line++;
         _nextLine = Math.Min(_filled, _lineEnd + (_buffer.AsSpan(_lineEnd.._filled).StartsWith("\r\n"u8) ? 2 : 1));
-        return Rest.IndexOf(_invalid) < 0 ? true : throw Malformed("not UTF-8");
+        if (Rest.IndexOf(_invalid) >= 0)
+            throw Malformed(_text!.CurrentEncoding is UTF8Encoding ? "not UTF-8" : "the UTF-16 or UTF-32 is damaged");
+        // A power loss leaves zeros at the end, and a reader of logs would skip them. A text in EDN may have one.
+        return Rest is [0, ..] or [.., 0] ? throw Malformed("zero bytes: the file is damaged or not UTF-8") : true;
     }
 
     public MalformedHistoryException Malformed(string reason, int? line = null) =>
@@ -79,7 +79,7 @@ internal sealed class LineReader(Stream content, string file)
         (_nextLine, _filled) = (0, kept.Length);
         try
         {
-            _text ??= new StreamReader(Content.Open(content), _utf8, bufferSize: 4 * ChunkChars);
+            _text ??= Content.OpenText(content, new DecoderReplacementFallback(Invalid), 4 * ChunkChars);
             var read = _text.Read(_chunk);
             _isDrained = read == 0;
             _filled += _encoder.GetBytes(_chunk.AsSpan(..read), _buffer.AsSpan(_filled), flush: _isDrained);

@@ -22,6 +22,9 @@ internal static class LogLines
         do
         {
             var text = lines.Rest.Trim(Blanks);
+            // A zeroed block joins two lines, and the events between them would be missed.
+            if (text.IndexOf("\0\0\0\0\0\0\0\0"u8) >= 0)
+                throw lines.Malformed("zero bytes: the file is damaged");
             if (Find(lines.Rest) is var (start, isLogged))
             {
                 lines.Skip(start);

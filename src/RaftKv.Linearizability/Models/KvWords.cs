@@ -5,7 +5,8 @@ internal static class KvWords
 {
     public static string Describe(KvInput input, Outcome<KvOutput> outcome)
     {
-        var (kind, key, value, expected) = input;
+        var (kind, _, value, expected) = input;
+        var key = Key(input.Key);
         return kind switch
         {
             KvKind.Get when !outcome.IsKnown => $"get {key}",
@@ -42,7 +43,7 @@ internal static class KvWords
     private static string Condition(KvTransaction transaction, string before)
     {
         var compares = transaction.Compares.Select(
-            compare => $"{compare.Key} {Sign(compare.Comparison)} {Text(compare.Value)}");
+            compare => $"{Key(compare.Key)} {Sign(compare.Comparison)} {Text(compare.Value)}");
         return transaction.Compares.Count == 0 ? "" : before + string.Join(" and ", compares);
     }
 
@@ -53,11 +54,11 @@ internal static class KvWords
 
     private static string Pairs(ValueList<KvItem>? items) => items is null or { Count: 0 }
         ? "nothing"
-        : string.Join(", ", items.Select(item => $"{item.Key} = {Text(item.Output.Value)}"));
+        : string.Join(", ", items.Select(item => $"{Key(item.Key)} = {Text(item.Output.Value)}"));
 
     private static string Range(KvInput scan) =>
-        (scan.Key.Length == 0 ? "from all keys" : $"from {scan.Key} on")
-        + (scan.Expected is null ? "" : $" before {scan.Expected}")
+        (scan.Key.Length == 0 ? "from all keys" : $"from {Key(scan.Key)} on")
+        + (scan.Expected is null ? "" : $" before {Key(scan.Expected)}")
         + (scan.Limit == 0 ? "" : $" ({scan.Limit} at most)");
 
     private static string Sign(KvComparison comparison) => comparison switch
@@ -67,6 +68,9 @@ internal static class KvWords
         KvComparison.Less => "<",
         _ => ">",
     };
+
+    /// <summary>Without quotes, an empty key or a blank at its end could not be seen.</summary>
+    private static string Key(string key) => key is "" or [' ' or '"', ..] or [.., ' '] ? Text(key) : key;
 
     private static string Text(string? value) => value is null ? "nothing" : $"\"{value}\"";
 }

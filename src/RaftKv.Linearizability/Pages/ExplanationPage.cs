@@ -94,7 +94,7 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
             var right = operation.Outcome.IsKnown ? scale.End(operation.Return) : scale.Width;
             var kind = (red.Contains(index) ? "core" : "other") + (operation.Outcome.IsKnown ? "" : " lost");
             page.Append($"<div id=o{index} tabindex=0 class='op {kind}' ");
-            page.Append($"title='{PageText.Attribute(ForBox(Describe(index)))}' ");
+            page.Append($"title='{PageText.Attribute(PageText.Literal(ForBox(Describe(index))))}' ");
             page.Append($"style='left:{110 + left}px;top:{top + 4}px;width:{right - left}px'>");
             page.Append($"<span>{Text(ForBox(model.Describe(operation.Input, operation.Outcome)))}</span></div>");
         }
@@ -150,7 +150,7 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
 
     private static string Capital(string sentence) => char.ToUpperInvariant(sentence[0]) + sentence[1..];
 
-    private static string Text(string text) => PageText.Content(text);
+    private static string Text(string text) => PageText.Content(PageText.Literal(text));
 
     /// <summary>A page has hundreds of boxes. The text above them has the contradicting operations in full.</summary>
     private static string ForBox(string text) => text.Length <= BoxTextMax

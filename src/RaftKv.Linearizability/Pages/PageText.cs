@@ -21,14 +21,29 @@ internal static partial class PageText
     public static string Attribute(string text) =>
         WebUtility.HtmlEncode(RightToLeftWords().Replace(Visible(text), "$1\u200E"));
 
+    /// <summary>Keeps a text that has no escapes yet from looking as if it had.</summary>
+    public static string Literal(string text) => FalseEscape().Replace(text, @"\x5C");
+
     private static string Visible(string text) => Invisible().Replace(
-        text, found => (int)found.Value[0] is var code && code < 0x100 ? $@"\x{code:X2}" : $@"\u{code:X4}");
+        text, found => char.ConvertToUtf32(found.Value, 0) switch
+        {
+            < 0x100 and var code => $@"\x{code:X2}",
+            < 0x10000 and var code => $@"\u{code:X4}",
+            var code => $@"\U{code:X8}",
+        });
 
     /// <summary>The two joiners are left out, because they are part of Persian words and of emoji.</summary>
-    [GeneratedRegex(@"[\p{Cc}\p{Cf}\p{Zl}\p{Zp}-[\u200C\u200D]]")]
+    [GeneratedRegex(
+        @"[\p{Cc}\p{Cf}\p{Z}\u034F\u115F\u1160\u17B4\u17B5\u2800\u3164\uFFA0-[ \u200C\u200D]]|\uDB40[\uDC00-\uDC7F]")]
     private static partial Regex Invisible();
 
-    /// <summary>Without isolation, these words reverse the signs and numbers after them.</summary>
-    [GeneratedRegex($@"({RightToLeftLetter}(?:[ \u200C\u200D]*{RightToLeftLetter})*)")]
+    [GeneratedRegex(@"\\(?=[xuU][0-9A-F]{2})")]
+    private static partial Regex FalseEscape();
+
+    /// <summary>
+    /// Without isolation, these words reverse the signs and numbers after them. The signs and numbers between them
+    /// belong to the same key or value, unless a word or a sign of the page's sentence is among them.
+    /// </summary>
+    [GeneratedRegex($@"({RightToLeftLetter}(?:[^A-Za-z""=→\n]*{RightToLeftLetter})?)")]
     private static partial Regex RightToLeftWords();
 }

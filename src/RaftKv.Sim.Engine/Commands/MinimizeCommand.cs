@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using RaftKv.Sim.Minimizing;
+using RaftKv.Sim.Programs;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Commands;
@@ -57,6 +58,17 @@ internal static class MinimizeCommand
         foreach (var incident in file.Incidents!)
             output.WriteLine(string.Create(CultureInfo.InvariantCulture, $"{incident.At,10:F4} s  {incident.What}"));
         output.WriteLine($"Run it again: {schedule.Scenario.Command} replay {argument}");
+        if (schedule is { Scenario: ProgramScenario { Options: var options }, Until: null } && !minimizer.WasStopped)
+            PrintScript(options, result, output);
         return ExitCode.Violation;
+    }
+
+    private static void PrintScript(ProgramOptions options, SeedResult failure, TextWriter output)
+    {
+        using var interruption = new Interruption();
+        var search = new ScriptSearch(options, (system, seed) =>
+            WorkerProcess.Of(options).Run(WorkerRequest.Of(system.ScheduleOf(seed)) with { Options = system }));
+        foreach (var line in search.Describe(failure, () => interruption.HasOccurred))
+            output.WriteLine(line);
     }
 }

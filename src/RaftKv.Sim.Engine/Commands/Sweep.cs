@@ -225,8 +225,8 @@ internal sealed class Sweep(
             _restarts[type] = _restarts.GetValueOrDefault(type) + count;
         foreach (var (name, wasTrue) in result.Assertions)
             _assertions[name] = _assertions.GetValueOrDefault(name) + (wasTrue ? 1 : 0);
-        foreach (var (name, problem) in result.Expectations)
-            new ExpectationCount(Seeds: 1, problem).AddTo(_expectations, name);
+        foreach (var each in result.Expectations)
+            new ExpectationCount(Seeds: 1, each.Problem) { IsAdvice = each.IsAdvice }.AddTo(_expectations, each.Name);
         if (result.Deployments.Count > 0)
             _deployments = DeploymentCount.Sum(result.Deployments.Concat(_deployments ?? []));
         _cpuElsewhere += result.CpuElsewhere;

@@ -13,13 +13,22 @@ internal static class SweepFigures
     public static IEnumerable<string> Of(SweepResult sweep, SituationDetail situations) =>
     [
         .. Wrap("Simulated", Simulated(sweep)),
-        .. Wrap("Faults", Faults(sweep)),
+        .. Faults(sweep.Faults),
         .. Wrap("Waited", LongestWait(sweep)),
         .. Restarts(sweep.Restarts),
         .. Deployments(sweep.Deployments),
         .. RareSituations(sweep, situations),
         .. Wrap("Took", Cost(sweep)),
+        .. from each in sweep.Expectations ?? []
+           where each.Value is { IsMissed: true, IsAdvice: true }
+           select $"{"Warning",-LabelColumns}{each.Value.Problem}",
     ];
+
+    /// <summary>The faults that have struck.</summary>
+    public static IEnumerable<string> Faults(OrderedDictionary<string, long>? counts) => counts is not { Count: > 0 }
+        ? []
+        : Wrap("Faults", counts.Where(fault => fault.Value > 0)
+            .Select(fault => CountFaults(fault.Value, SweepReport.NameOf(fault.Key))).DefaultIfEmpty("none"));
 
     /// <summary>The exceptions that have failed no seed only because their programs may start again.</summary>
     public static IEnumerable<string> Restarts(OrderedDictionary<string, long>? counts) =>
@@ -64,15 +73,6 @@ internal static class SweepFigures
         if (sweep.Elections > 0)
             yield return Count(sweep.Elections, "election");
         yield return Count(sweep.Events, "event");
-    }
-
-    private static IEnumerable<string> Faults(SweepResult sweep)
-    {
-        if (sweep.Faults.Count == 0)
-            return [];
-        return sweep.Faults.Where(fault => fault.Value > 0)
-            .Select(fault => CountFaults(fault.Value, SweepReport.NameOf(fault.Key)))
-            .DefaultIfEmpty("none");
     }
 
     private static IEnumerable<string> LongestWait(SweepResult sweep) => sweep.LongestWait is { } wait

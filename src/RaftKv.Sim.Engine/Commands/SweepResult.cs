@@ -97,7 +97,7 @@ internal sealed record SweepResult
     public IReadOnlyList<(string Name, string Text)> Missed =>
     [
         .. from each in Expectations ?? []
-           where each.Value.IsMissed
+           where each.Value is { IsMissed: true, IsAdvice: false }
            orderby each.Key.StartsWith("a call ", StringComparison.Ordinal)
            select (each.Key, $"{each.Key}: this was never true in {each.Value.Seeds} seeds; {each.Value.Problem}"),
     ];

@@ -19,6 +19,7 @@ internal static class UnitTestSweep
 
     public static void Run(Scenario scenario, SeedRange seeds, TimeSpan timeLimit)
     {
+        RuntimeMembers.Require();
         var sweep = new Sweep(
             () => new LocalRunner(scenario.ScheduleOf)
             {
@@ -47,19 +48,7 @@ internal static class UnitTestSweep
     /// <summary>Runs a schedule once, on this thread and without a watchdog, so that a debugger can stop it.</summary>
     public static void Replay(Schedule schedule)
     {
-        // A scenario's own code sees no context in a sweep, either.
-        var context = SynchronizationContext.Current;
-        SynchronizationContext.SetSynchronizationContext(null);
-        SeedResult result;
-        try
-        {
-            result = (schedule with { IsWatched = false }).Run();
-        }
-        finally
-        {
-            SynchronizationContext.SetSynchronizationContext(context);
-        }
-
+        var result = (schedule with { IsWatched = false }).Run();
         if (result.Verdict != SeedVerdict.Passed)
             throw new ScenarioException(result.Seed, result.Property, string.Join('\n', Headline(result)));
         using var text = new StringWriter { NewLine = "\n" };

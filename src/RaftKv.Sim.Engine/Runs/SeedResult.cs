@@ -84,6 +84,9 @@ internal sealed record SeedResult
     /// <summary>What the scenario has tried, and must achieve in some seed.</summary>
     public IReadOnlyList<Expectation> Expectations { get; init; } = [];
 
+    /// <summary>Scripts that might cause the same failure of programs, as JSON, if there is a trace.</summary>
+    public IReadOnlyList<string> ScriptCandidates { get; init; } = [];
+
     /// <summary>One count for each service that has a previous build.</summary>
     public IReadOnlyList<DeploymentCount> Deployments { get; init; } = [];
 

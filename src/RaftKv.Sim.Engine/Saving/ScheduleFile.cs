@@ -103,7 +103,10 @@ internal sealed record ScheduleFile
         }
         catch (JsonException malformed)
         {
-            throw new InvalidDataException($"{path} is not a schedule of this version: {malformed.Message}", malformed);
+            var place = malformed.Path is { } field ? $" at {field}:"
+                : malformed.LineNumber is { } line ? $" line {line + 1}:" : "";
+            throw new InvalidDataException(
+                $"{path} is not a schedule of this version:{place} {JsonProblem.Of(malformed)}", malformed);
         }
     }
 

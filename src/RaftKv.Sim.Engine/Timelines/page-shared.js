@@ -25,12 +25,15 @@ export function fill(made, attributes, children = []) {
 export const showText = (element, text) => element.replaceChildren(...exactly(text, element));
 
 // Users' keys and values appear exactly as they are, by the rules of PageText.cs. Line breaks stay.
-const invisible = /[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\n\u200C\u200D\u{10000}-\u{10FFFF}]]/gv;
+const blank = /[\p{Zs}\u034F\u115F\u1160\u17B4\u17B5\u2800\u3164\uFFA0\u{E0000}-\u{E007F}]/v.source;
+const invisible = new RegExp(
+  String.raw`[[[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u{10000}-\u{10FFFF}]]${blank}]--[ \n\u200C\u200D]]`, 'gv');
 const rightToLeft = /[\u0590-\u08FF\uFB1D-\uFDFF\uFE70-\uFEFC\u{10800}-\u{10FFF}\u{1E800}-\u{1EFFF}]/v.source;
-const rightToLeftWords = new RegExp(`(${rightToLeft}(?:[ \u200C\u200D]*${rightToLeft})*)`, 'v');
+const rightToLeftWords = new RegExp(`(${rightToLeft}(?:[^A-Za-z"=→\\n]*${rightToLeft})?)`, 'v');
 
 export const withEscapes = text => text.replace(invisible, character => {
-  const code = character.charCodeAt(0).toString(16).toUpperCase();
+  const code = character.codePointAt(0).toString(16).toUpperCase();
+  if (code.length > 4) return `\\U${code.padStart(8, '0')}`;
   return code.length <= 2 ? `\\x${code.padStart(2, '0')}` : `\\u${code.padStart(4, '0')}`;
 });
 

@@ -10,7 +10,10 @@ internal sealed class Datagram(
     private const string Late = "is late, and takes";
 
     private readonly long _sentTicks = scheduler.NowTicks;
-    private readonly SentMessages.Sent? _watched = sender.Fabric.Sent?.Watch(sender, receiver, message);
+    private readonly Func<object>? _copy = sender.Fabric.Serialized?.Write(message);
+
+    private readonly SentMessages.Sent? _watched =
+        sender.Fabric.Serialized is null ? sender.Fabric.Sent?.Watch(sender, receiver, message) : null;
 
     /// <summary>The line that its delivery would have in the trace.</summary>
     public TraceLine Line =>
@@ -20,7 +23,9 @@ internal sealed class Datagram(
             Peer = sender.Name,
         };
 
-    private string Text => MessageText.Of(message);
+    private string Text => MessageText.Of(Content);
+
+    private object Content => _copy?.Invoke() ?? message;
 
     private bool IsAdversarial => sender.Fabric.Options.Mode == DeliveryMode.Adversarial;
 
@@ -132,7 +137,7 @@ internal sealed class Datagram(
         scheduler.Record(
             receiver.Loop, TraceKind.Deliver, link.To, size, $"from {sender}, {Text}", _sentTicks, sender.Name);
         if (_watched is null || sender.Fabric.Sent!.Check(_watched))
-            receiver.Receive(sender, message);
+            receiver.Receive(sender, Content);
     }
 
     private void Lose() => scheduler.Record(

@@ -20,8 +20,9 @@ public sealed class EscapeDetector : EventListener
     private const EventKeywords PoolAndTimers = (EventKeywords)0x12;
     private const int ItemIsQueued = 30;
     private const int ItemIsTaken = 31;
-    private const string Advice = "Stay on the node's loop: await in place of Task.Run and ContinueWith, and leave out "
-        + "ConfigureAwait(false). Take time from platform.Time, as in Task.Delay(span, platform.Time). For another "
+    private const string Advice = "Stay on the node's loop: await in place of Task.Run and ContinueWith, use "
+        + "Task.WhenAll in place of Parallel, and leave out ConfigureAwait(false). "
+        + "Take time from platform.Time, as in Task.Delay(span, platform.Time). For another "
         + "timeout, pass the token of new CancellationTokenSource(span, platform.Time)";
 
     private static readonly string[] _ownFrames =

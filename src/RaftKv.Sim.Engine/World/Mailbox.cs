@@ -22,6 +22,14 @@ internal sealed class Mailbox(SimNode node, Scheduler scheduler)
         _ => message,
     };
 
+    /// <summary>The same message with another user's object.</summary>
+    public static object WithBody(object message, object body) => message switch
+    {
+        Request request => request with { Body = body },
+        Reply reply => reply with { Body = body },
+        _ => body,
+    };
+
     /// <summary>Says which handler a message lacks; null for a reply, which is often later than needed.</summary>
     public static string? DescribeUnhandled(object message) => message switch
     {

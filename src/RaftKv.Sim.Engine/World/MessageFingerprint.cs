@@ -100,7 +100,7 @@ internal sealed class MessageFingerprint(List<Type> handles)
     {
         if (field.DeclaringType!.IsIn(nameof(System)) && !typeof(ITuple).IsAssignableFrom(field.DeclaringType))
             return false;
-        var name = field.Name.Split('>')[0].Trim('<', '_');
+        var name = ObjectFields.NameOf(field);
         return field.IsInitOnly || !field.IsPrivate || field.DeclaringType!.GetProperties().Any(
             property => property.CanWrite && property.Name.Equals(name, StringComparison.OrdinalIgnoreCase));
     }

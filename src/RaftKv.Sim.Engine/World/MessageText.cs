@@ -37,6 +37,8 @@ internal static class MessageText
             return static (value, depth, room) => Of(ObjectFields.ItemsOfMemory(value), depth, room);
         if (toString.DeclaringType!.IsIn(nameof(System)) && typeof(ITuple).IsAssignableFrom(type))
             return static (value, depth, room) => $"({string.Join(", ", ItemsOf((ITuple)value, depth, room))})";
+        if (toString.DeclaringType!.IsIn(nameof(System)) && typeof(IUnion).IsAssignableFrom(type))
+            return static (value, depth, room) => Of(((IUnion)value).Value, depth, room);
         if (type.Name == typeof(KeyValuePair<,>).Name)
         {
             var (key, item) = (type.GetProperty("Key")!, type.GetProperty("Value")!);

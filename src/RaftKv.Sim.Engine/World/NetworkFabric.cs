@@ -64,6 +64,9 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
     /// <summary>Watches the messages without a connection; null: nothing does.</summary>
     public SentMessages? Sent { get; set; }
 
+    /// <summary>Copies those messages; null: sender and receiver share them.</summary>
+    public SerializedMessages? Serialized { get; set; }
+
     public RequestRecord Requests => field ??= new();
 
     /// <summary>
@@ -73,6 +76,9 @@ internal sealed class NetworkFabric(Scheduler scheduler, Decisions decisions, Ne
 
     /// <summary>Called with the receiving host and its end of the connection, just before bytes arrive.</summary>
     internal Action<int, SimConnection>? Arriving { get; set; }
+
+    /// <summary>Called just before bytes arrive. <see cref="SimConnection.BreakBefore"/> loses them.</summary>
+    internal Action<Packet>? Passing { get; set; }
 
     /// <summary>Called for each packet that was delivered or lost, before it is reused.</summary>
     internal Action<Packet>? Ended { get; set; }

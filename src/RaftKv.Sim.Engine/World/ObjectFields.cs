@@ -17,6 +17,9 @@ internal static class ObjectFields
         _fields.GetOrAdd(type, static type => [.. WithBases(type).SelectMany(each => each.GetFields(Declared))]);
 #pragma warning restore RS0030
 
+    /// <summary>The name of a field as its source has it: that of its property, and without an underscore.</summary>
+    public static string NameOf(FieldInfo field) => field.Name.Split('>')[0].Trim('<', '_');
+
     /// <summary>A type, and then its base types.</summary>
     public static IEnumerable<Type> WithBases(Type type)
     {

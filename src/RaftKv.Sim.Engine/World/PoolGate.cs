@@ -14,7 +14,7 @@ internal sealed class PoolGate
     private static readonly TimeSpan _deadline = TimeSpan.FromMinutes(1);
 
     private static readonly ConcurrentDictionary<long, PoolGate> _byItem = [];
-    private static readonly SynchronizationContext _duringItem = new();
+    private static readonly ItemContext _duringItem = new();
 
     /// <summary>
     /// After an item, the pool clears both contexts of its thread. Nothing else tells that it has ended.
@@ -85,5 +85,8 @@ internal sealed class PoolGate
         turn?.End();
         _hasEnded.Set();
     }
+
+    /// <summary>Under a derived context, a task queues its awaiters, so each is judged as its own step.</summary>
+    private sealed class ItemContext : SynchronizationContext;
 }
 #pragma warning restore RS0030, CA1001

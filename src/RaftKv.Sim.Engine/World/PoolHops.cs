@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Reflection;
-using System.Runtime.CompilerServices;
 
 namespace RaftKv.Sim.World;
 
@@ -16,8 +15,6 @@ internal sealed class PoolHops(Scheduler scheduler, EscapeDetector detector)
     /// <summary>Only the first stacks of a run have lines of source code, which are slow to look up.</summary>
     private const int StacksWithLines = 16;
 
-    private const int MostWrappers = 4;
-
     /// <summary>The compiler may later inline a channel's methods into these, and so remove their frames.</summary>
     private static readonly ConcurrentDictionary<MethodBase, bool> _callersOfChannels = [];
 
@@ -31,7 +28,9 @@ internal sealed class PoolHops(Scheduler scheduler, EscapeDetector detector)
     {
         var stack = new StackTrace(fNeedFileInfo: _count++ < StacksWithLines);
         // A channel uses the pool's global queue.
-        _hops.Enqueue(new Hop(id, stack) { Gate = IsOfChannel(stack) ? new PoolGate(id) : null });
+        _hops.Enqueue(IsOfChannel(stack)
+            ? new Hop(id, stack) { Gate = new PoolGate(id), Segment = GlobalPoolQueue.KeepNextItems() }
+            : new Hop(id, stack));
         (_queue ??= new()).Install();
     }
 
@@ -45,7 +44,7 @@ internal sealed class PoolHops(Scheduler scheduler, EscapeDetector detector)
             if (hop.Item is { } item)
                 RunHere(item, hop.Stack);
             else if (hop.Gate is { } gate)
-                RunOnPool(gate);
+                RunOnPool(gate, hop);
             else
                 throw new EscapeException(EscapeDetector.Describe(hop.Stack));
             _hops.Dequeue();
@@ -76,55 +75,22 @@ internal sealed class PoolHops(Scheduler scheduler, EscapeDetector detector)
 
     private void RunHere(object item, StackTrace stack)
     {
-        var (type, name) = CodeOf(item, MostWrappers);
-        if (!type.IsIn(nameof(System)) || type.IsIn("System.Net"))
-            throw new EscapeException(EscapeDetector.Describe(stack, $"{name} would run on the thread pool"));
+        if (PoolItems.UsersCodeIn(item) is { } name)
+            throw Escape(name, stack);
         // The step would continue the async methods of a process that its own callback has ended.
         if (scheduler.Current is not { IsStopped: true })
             PrivatePoolQueue.Run(item);
     }
 
-    /// <summary>Finds the async method or the delegate that an item runs.</summary>
-    private static (Type Type, string Name) CodeOf(object item, int depth)
+    private static EscapeException Escape(string name, StackTrace stack) =>
+        new(EscapeDetector.Describe(stack, $"{name} would run on the thread pool"));
+
+    private void RunOnPool(PoolGate gate, Hop hop)
     {
-        var type = item.GetType();
-        if (Array.Find(type.GenericTypeArguments, typeof(IAsyncStateMachine).IsAssignableFrom) is { } method)
-            return (method, NameOf(method, method.Name));
-        if (item is Delegate callback)
-        {
-            var owner = callback.Method.DeclaringType ?? typeof(PoolHops);
-            return depth > 0 && owner.IsIn("System.Runtime.CompilerServices") && callback.Target is { } wrapper
-                ? CodeOf(wrapper, depth - 1)
-                : (owner, NameOf(owner, callback.Method.Name));
-        }
-
-        var parts = ObjectFields.Of(type).Select(field => field.GetValue(item)).ToArray();
-        // A source of a ValueTask passes the async method as the state of a general callback.
-        var inner = Array.Find(parts, part => part is Task && part.GetType().Name.Contains("StateMachine"))
-            ?? Array.Find(parts, part => part is Delegate);
-        return depth > 0 && inner is not null && type.IsIn(nameof(System)) && !IsCombinator(type)
-            ? CodeOf(inner, depth - 1)
-            : (type, $"{type}");
-    }
-
-    /// <summary>Names a method as its source does. A lambda gets the name of the method that contains it.</summary>
-    private static string NameOf(Type type, string method)
-    {
-        while (type is { Name: ['<', ..], DeclaringType: { } outer })
-            type = outer;
-        var name = method.Contains("g__", StringComparison.Ordinal)
-            ? method.Split("g__")[1].Split('|')[0]
-            : method.TrimStart('<').Split('>')[0];
-        return $"{(method.Contains(">b__", StringComparison.Ordinal) ? "a lambda in " : "")}{type.Name}.{name}";
-    }
-
-    /// <summary>
-    /// Such an item tells <c>WhenAny</c> or its like of a task. It holds that task, but does not run it.
-    /// </summary>
-    private static bool IsCombinator(Type type) => type.Name == "CompletionActionInvoker";
-
-    private void RunOnPool(PoolGate gate)
-    {
+        var name = GlobalPoolQueue.Find(hop.Segment, hop.Id) is { } item ? PoolItems.UsersCodeIn(item) : null;
+        // Nothing can take the item back from the pool. So it runs now, while the world waits, and the run ends first.
+        if (name is not null)
+            scheduler.Fail(scheduler.Current, Escape(name, hop.Stack));
         var hasRun = gate.Run(Follow, () =>
         {
             Collect();
@@ -157,6 +123,9 @@ internal sealed class PoolHops(Scheduler scheduler, EscapeDetector detector)
     private sealed record Hop(long Id, StackTrace Stack)
     {
         public PoolGate? Gate { get; init; }
+
+        /// <summary>See <see cref="GlobalPoolQueue.KeepNextItems"/>.</summary>
+        public object? Segment { get; init; }
 
         public object? Item { get; set; }
     }

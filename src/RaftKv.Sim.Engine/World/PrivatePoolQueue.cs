@@ -1,4 +1,3 @@
-using System.Reflection;
 using System.Runtime.CompilerServices;
 
 namespace RaftKv.Sim.World;
@@ -10,19 +9,10 @@ namespace RaftKv.Sim.World;
 /// </summary>
 internal sealed class PrivatePoolQueue
 {
-    private const BindingFlags Any =
-        BindingFlags.Instance | BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
-
-    private static readonly Type _localsType = Type.GetType("System.Threading.ThreadPoolWorkQueueThreadLocals", true)!;
-    private static readonly FieldInfo _ofThread = _localsType.GetField("threadLocals", Any)!;
-    private static readonly FieldInfo _localQueue = _localsType.GetField("workStealingQueue", Any)!;
-    private static readonly FieldInfo _globalQueue = _localsType.GetField("assignedGlobalWorkItemQueue", Any)!;
-    private static readonly object _pool = typeof(ThreadPool).GetField("s_workQueue", Any)!.GetValue(null)!;
-
     private static readonly Action<Task, Thread?> _runTask =
-        typeof(Task).GetMethod("ExecuteDirectly", Any)!.CreateDelegate<Action<Task, Thread?>>();
+        RuntimeMembers.ExecuteTask.CreateDelegate<Action<Task, Thread?>>();
 
-    private readonly object _locals = RuntimeHelpers.GetUninitializedObject(_localsType);
+    private readonly object _locals = RuntimeHelpers.GetUninitializedObject(RuntimeMembers.PoolLocals);
     private readonly Func<object?> _pop;
     private object? _replaced;
 
@@ -30,10 +20,10 @@ internal sealed class PrivatePoolQueue
     public PrivatePoolQueue()
     {
         GC.SuppressFinalize(_locals);
-        var queue = Activator.CreateInstance(_localQueue.FieldType, nonPublic: true)!;
-        _localQueue.SetValue(_locals, queue);
-        _globalQueue.SetValue(_locals, _pool.GetType().GetField("workItems", Any)!.GetValue(_pool));
-        _pop = queue.GetType().GetMethod("LocalPop", Any)!.CreateDelegate<Func<object?>>(queue);
+        var queue = Activator.CreateInstance(RuntimeMembers.LocalQueue.FieldType, nonPublic: true)!;
+        RuntimeMembers.LocalQueue.SetValue(_locals, queue);
+        RuntimeMembers.AssignedQueue.SetValue(_locals, GlobalPoolQueue.Queue);
+        _pop = RuntimeMembers.LocalPop.CreateDelegate<Func<object?>>(queue);
     }
 #pragma warning restore CA1816
 
@@ -49,15 +39,15 @@ internal sealed class PrivatePoolQueue
     {
         if (IsInstalled)
             return;
-        (_replaced, IsInstalled) = (_ofThread.GetValue(null), true);
-        _ofThread.SetValue(null, _locals);
+        (_replaced, IsInstalled) = (RuntimeMembers.LocalsOfThread.GetValue(null), true);
+        RuntimeMembers.LocalsOfThread.SetValue(null, _locals);
     }
 
     /// <summary>Gives the current thread its own queue back.</summary>
     /// <returns>The items that were caught, oldest first.</returns>
     public Stack<object> Remove()
     {
-        _ofThread.SetValue(null, _replaced);
+        RuntimeMembers.LocalsOfThread.SetValue(null, _replaced);
         (_replaced, IsInstalled) = (null, false);
         Stack<object> items = [];
         while (_pop() is { } item)

@@ -14,6 +14,10 @@ internal sealed class RequestRecord
 
     public void NoteRequest(SimNode node, object request) => Add(ServerOf(node).Arrived, request.GetType());
 
+    /// <summary>Notes a message without a reply.</summary>
+    public void NoteMessage(SimNode node, object message, bool isHandled) =>
+        Add(isHandled ? ServerOf(node).Handled : ServerOf(node).Ignored, message.GetType());
+
     public void NoteReply(object request, Type wanted, object reply) =>
         Add(ExchangeOf(request.GetType(), wanted).Replies, reply.GetType());
 
@@ -23,13 +27,28 @@ internal sealed class RequestRecord
     /// </summary>
     public IEnumerable<Expectation> Expectations()
     {
-        foreach (var (node, arrived, served) in _servers)
+        foreach (var (node, arrived, served, handled, ignored) in _servers)
         {
+            // A node may ignore messages on purpose, but hardly those whose requests it serves.
+            foreach (var message in handled.Union(ignored).Where(Counts).Where(served.Contains))
+            {
+                yield return new($"{node} handles {message.Name}", handled.Contains(message) ? null
+                    : $"it gets that message from Send, but has only Serve<{message.Name}>, which answers AskAsync. "
+                        + Excuse(message));
+            }
+
             foreach (var request in arrived.Where(Counts))
             {
                 yield return new($"{node} serves {request.Name}", served.Exists(request.IsAssignableTo) ? null
                     : $"it gets that request, but never calls Serve<{request.Name}>. {Excuse(request)}");
             }
+        }
+
+        foreach (var message in _servers.SelectMany(each => each.Handled.Concat(each.Ignored)).Distinct().Where(Counts))
+        {
+            var problem = _servers.Exists(server => server.Handled.Contains(message)) ? null
+                : $"{message.Name} is sent, but no node has On<{message.Name}>. {Excuse(message)}";
+            yield return new($"some node handles {message.Name}", problem) { IsAdvice = true };
         }
 
         foreach (var (request, wanted, replies) in _exchanges.Where(exchange => Counts(exchange.Request)))
@@ -63,7 +82,7 @@ internal sealed class RequestRecord
                 return server;
         }
 
-        _servers.Add(new(node, [], []));
+        _servers.Add(new(node, [], [], [], []));
         return _servers[^1];
     }
 
@@ -79,7 +98,8 @@ internal sealed class RequestRecord
         return _exchanges[^1];
     }
 
-    private sealed record Server(SimNode Node, List<Type> Arrived, List<Type> Served);
+    private sealed record Server(
+        SimNode Node, List<Type> Arrived, List<Type> Served, List<Type> Handled, List<Type> Ignored);
 
     private sealed record Exchange(Type Request, Type Wanted, List<Type> Replies);
 }

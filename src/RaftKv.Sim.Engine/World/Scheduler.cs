@@ -66,10 +66,13 @@ internal sealed class Scheduler(Trace trace)
     /// <summary>Watches the tasks that fail; null: nothing does.</summary>
     public UnawaitedTasks? Tasks { get; set; }
 
+    /// <summary>The context of events that run on no node; null: they have none.</summary>
+    public WorldContext? Context { get; set; }
+
     /// <summary>Whether nothing will ever happen again, unless the caller of the world does something.</summary>
     public bool IsIdle => _ready.Count == 0 && _events.Count == 0;
 
-    /// <summary>Whether a node that starts from now on fails the run if it blocks on a task.</summary>
+    /// <summary>Whether a node that starts from now on fails the run if it blocks for ever.</summary>
     public bool RefusesBlocking { get; set; }
 
     /// <summary>True from the beginning of a run to its end.</summary>
@@ -275,7 +278,8 @@ internal sealed class Scheduler(Trace trace)
         _order = (_order ^ (loop?.Index ?? -1)) * Prime;
         EventCount++;
         Current = loop;
-        SynchronizationContext.SetSynchronizationContext(loop);
+        var context = (SynchronizationContext?)loop ?? Context;
+        SynchronizationContext.SetSynchronizationContext(context);
         try
         {
             if (loop is not null)
@@ -286,7 +290,7 @@ internal sealed class Scheduler(Trace trace)
                 throw new EscapeException(escape);
             if (loop is not null)
                 CallbackEnded?.Invoke(loop);
-            if (SynchronizationContext.Current != loop)
+            if (SynchronizationContext.Current != context)
                 throw new EscapeException("a callback left another synchronization context behind");
             // A program may switch threads any number of times at one instant, so skip this check for programs.
             if (EventCount - _eventsBeforeNow > MostEventsAtOneTime && Carriers is null)

@@ -38,6 +38,12 @@ internal sealed partial class SimConnection
         var passage = _peer._outgoing.Admit(_owner.Loop, packet, 0);
         if (_fabric.Arriving is { } arriving && passage == Passage.Free && packet.Kind == PacketKind.Data && IsOpen)
             arriving(_owner.Loop.Index, this);
+        if (_fabric.Passing is { } passing && passage == Passage.Free && packet.Kind == PacketKind.Data && IsOpen)
+        {
+            passing(packet);
+            passage = packet.Sequence >= _peer._holeAt ? Passage.Lost : passage;
+        }
+
         switch (passage)
         {
             case Passage.Lost:
@@ -56,6 +62,13 @@ internal sealed partial class SimConnection
                 HandOver(packet);
                 break;
         }
+    }
+
+    /// <summary>Breaks the connection, so that neither a packet for this end nor any later one arrives.</summary>
+    public void BreakBefore(Packet packet)
+    {
+        _peer._holeAt = Math.Min(_peer._holeAt, packet.Sequence);
+        Break();
     }
 
     /// <summary>Handles a packet for an incarnation that has ended.</summary>

@@ -48,6 +48,9 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     /// <summary>The sending and the receiving host of arriving packets, as text.</summary>
     public (string From, string To) Route => ($"{_peer._owner}", $"{_owner}");
 
+    /// <summary>The other end.</summary>
+    public SimConnection Peer => _peer;
+
     /// <summary>The host of this end.</summary>
     public int Host => _outgoing.From;
 

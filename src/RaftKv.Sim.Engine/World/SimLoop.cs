@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using RaftKv.Platform;
 
 namespace RaftKv.Sim.World;
@@ -63,23 +62,8 @@ internal sealed class SimLoop : NodeLoop
         _scheduler.WaitBegins?.Invoke(d);
     }
 
-    /// <summary>
-    /// Fails the run if the node blocks on a task: no other thread could complete it. Other waits, such as that for a
-    /// lock of the framework, end by themselves.
-    /// </summary>
-    public override int Wait(IntPtr[] waitHandles, bool waitAll, int millisecondsTimeout)
-    {
-        var isForTask = new StackTrace().GetFrames().Select(frame => frame.GetMethod())
-            .TakeWhile(method => method?.DeclaringType != typeof(Scheduler))
-            .Any(method => method?.DeclaringType == typeof(Task)
-                && method.Name.Contains(nameof(Task.Wait), StringComparison.Ordinal));
-        if (!isForTask)
-            return base.Wait(waitHandles, waitAll, millisecondsTimeout);
-        var problem = new InvalidOperationException(
-            "Wait, Result and GetResult block the only thread of the simulation, so the task never ends. Use await.");
-        _scheduler.Fail(this, problem);
-        throw problem;
-    }
+    public override int Wait(IntPtr[] waitHandles, bool waitAll, int millisecondsTimeout) =>
+        BlockingWaits.Wait(_scheduler, millisecondsTimeout, time => base.Wait(waitHandles, waitAll, time));
 
     /// <summary>Drops all present and future work for this loop.</summary>
     public void Stop()

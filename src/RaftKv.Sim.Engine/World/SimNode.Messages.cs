@@ -121,7 +121,10 @@ public sealed partial class SimNode
     {
         if (Mailbox.IsRequest(message))
             _fabric.Requests.NoteRequest(this, Mailbox.BodyOf(message));
-        if (_mailbox?.TryHandle(sender, message) == true)
+        var isHandled = _mailbox?.TryHandle(sender, message) == true;
+        if (!Mailbox.IsEnvelope(message))
+            _fabric.Requests.NoteMessage(this, message, isHandled || MessageHandler is not null);
+        if (isHandled)
             return;
         if (MessageHandler is { } handler && !Mailbox.IsEnvelope(message))
             handler(sender, message);

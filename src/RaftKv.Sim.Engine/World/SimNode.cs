@@ -11,6 +11,7 @@ public sealed partial class SimNode
 {
     private readonly Scheduler _scheduler;
     private readonly NetworkFabric _fabric;
+    private readonly IReadOnlyList<SimNode> _peers;
     private readonly IDecisions _clockDecisions;
     private readonly IDecisions _entropy;
     private readonly IStorageDevice _storage;
@@ -30,6 +31,7 @@ public sealed partial class SimNode
     {
         _scheduler = world.Scheduler;
         _fabric = world.Network;
+        _peers = world.Nodes;
         _clockDecisions = world.Decisions.Stream(Lanes.Clocks[index]);
         _entropy = world.Decisions.Stream(Lanes.Entropy[index]);
         _storage = storage;
@@ -48,6 +50,9 @@ public sealed partial class SimNode
 
     /// <summary>The index of the host in <see cref="SimWorld.Nodes"/> and in links.</summary>
     public int Index { get; }
+
+    /// <summary>False for a host that only runs what the scenario gives it.</summary>
+    internal bool HasProgram { get; set; } = true;
 
     /// <summary>The host's disk.</summary>
     internal IStorageDevice Storage => _storage;

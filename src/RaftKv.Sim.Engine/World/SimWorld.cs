@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using Microsoft.Extensions.Logging;
 using RaftKv.Diagnostics;
 using RaftKv.Platform;
@@ -23,6 +24,8 @@ public sealed class SimWorld
         _logging = _options.Logging ?? new TraceLogging(Scheduler);
         if (!_options.RunsUserCode)
             return;
+        RuntimeMembers.Require();
+        Scheduler.Context = new WorldContext(Scheduler);
         Scheduler.Tasks = new UnawaitedTasks(Scheduler);
         Scheduler.Hops = _options.EscapeDetector is { } detector ? new PoolHops(Scheduler, detector) : null;
         Network.Sent = new SentMessages(Scheduler);
@@ -96,8 +99,11 @@ public sealed class SimWorld
     public IReadOnlyList<SimNode> AddNodes(string name, int count, Func<SimNode, NodePlatform, Task>? boot = null)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(count);
-        boot ??= static (_, _) => Task.CompletedTask;
-        return [.. Enumerable.Range(1, count).Select(number => AddNode($"{name}{number}", boot))];
+        var program = boot ?? (static (_, _) => Task.CompletedTask);
+        SimNode[] nodes = [.. Enumerable.Range(1, count).Select(number => AddNode($"{name}{number}", program))];
+        foreach (var node in nodes)
+            node.HasProgram = boot is not null;
+        return nodes;
     }
 
     /// <summary>Adds a host with a given disk, so that a test can inject disk faults.</summary>
@@ -135,6 +141,15 @@ public sealed class SimWorld
     /// </summary>
     /// <typeparam name="THandle">The type of a message or of a part of one, or a base type.</typeparam>
     public void AllowChanges<THandle>() => Network.Sent?.Handles.Add(typeof(THandle));
+
+    /// <summary>
+    /// Passes every message from now on through the serializer that a real node uses. The receiver gets a copy, and the
+    /// run fails if that differs from the original. A protocol that uses <see cref="INode"/> needs this.
+    /// </summary>
+    /// <param name="messages">Lists the type of each message, request and reply.</param>
+    /// <exception cref="ArgumentException">Two of these types have the same name.</exception>
+    public void SerializeWith(JsonSerializerContext messages) =>
+        Network.Serialized = new SerializedMessages(Scheduler, new MessageSerializer(messages));
 
     /// <summary>Runs the world for a time.</summary>
     public void RunFor(TimeSpan duration) => Run(Scheduler.NowTicks + duration.Ticks, null);

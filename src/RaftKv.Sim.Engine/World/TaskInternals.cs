@@ -6,13 +6,7 @@ namespace RaftKv.Sim.World;
 /// <summary>Reads what the runtime knows about the exceptions of tasks, and has no public member for.</summary>
 internal static class TaskInternals
 {
-    private const BindingFlags Hidden = BindingFlags.Instance | BindingFlags.NonPublic;
     private const int MostObjects = 1_000_000;
-
-    private static readonly Type _holder = Type.GetType("System.Threading.Tasks.TaskExceptionHolder", true)!;
-    private static readonly FieldInfo _isHandled = _holder.GetField("m_isHandled", Hidden)!;
-    private static readonly FieldInfo _exceptions = _holder.GetField("m_faultExceptions", Hidden)!;
-    private static readonly FieldInfo _stack = typeof(Exception).GetField("_stackTrace", Hidden)!;
 
     /// <summary>
     /// Whether an exception was captured since its last throw, as a task captures it. A capture marks the stack in the
@@ -26,7 +20,7 @@ internal static class TaskInternals
     }
 
     /// <summary>Whether code has awaited the task of a holder, or has read its exception.</summary>
-    public static bool IsObserved(object holder) => _isHandled.GetValue(holder) is true;
+    public static bool IsObserved(object holder) => RuntimeMembers.IsHandled.GetValue(holder) is true;
 
     /// <summary>The first exception in a holder. Reading it here does not count as an observation.</summary>
     public static Exception? ExceptionOf(object holder) => ExceptionsOf(holder).FirstOrDefault();
@@ -34,19 +28,22 @@ internal static class TaskInternals
     /// <summary>Finds the failed tasks that an object can reach.</summary>
     /// <returns>The objects in which these tasks hold their exceptions, by exception.</returns>
     public static ILookup<object, object> HoldersFrom(object root) => ReachableFrom(root)
-        .Where(each => each.GetType() == _holder)
+        .Where(RuntimeMembers.ExceptionHolder.IsInstanceOfType)
         .SelectMany(ExceptionsOf, (holder, exception) => (Holder: holder, Exception: (object)exception))
         .ToLookup(each => each.Exception, each => each.Holder, ReferenceEqualityComparer.Instance);
 
     private static IEnumerable<Exception> ExceptionsOf(object holder) =>
-        ((List<ExceptionDispatchInfo>?)_exceptions.GetValue(holder) ?? []).Select(each => each.SourceException);
+        ((List<ExceptionDispatchInfo>?)RuntimeMembers.FaultExceptions.GetValue(holder) ?? [])
+        .Select(each => each.SourceException);
 
-    private static ReadOnlySpan<sbyte> StackOf(Exception exception) => _stack.GetValue(exception) switch
-    {
-        sbyte[] frames => frames,
-        object[] and [sbyte[] frames, ..] => frames,
-        _ => [],
-    };
+    private static ReadOnlySpan<sbyte> StackOf(Exception exception) =>
+        RuntimeMembers.StackOfException.GetValue(exception) switch
+        {
+            null => [],
+            sbyte[] frames => frames,
+            object[] and [sbyte[] frames, ..] => frames,
+            _ => throw MemberLookup.Changed("its exceptions keep their stacks in an unknown way"),
+        };
 
     private static IEnumerable<object> ReachableFrom(object root)
     {
@@ -67,6 +64,7 @@ internal static class TaskInternals
     private static IEnumerable<object?> PartsOf(object value) => value switch
     {
         Array array => MayRefer(array.GetType().GetElementType()!) ? array.Cast<object?>() : [],
+        _ when Continuations.Includes(value) => Continuations.ReferencesOf(value),
         _ => ObjectFields.Of(value.GetType()).Where(field => MayRefer(field.FieldType))
             .Select(field => field.GetValue(value)),
     };

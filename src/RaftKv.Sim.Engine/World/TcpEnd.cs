@@ -78,6 +78,9 @@ internal sealed class TcpEnd(SimConnection connection, NetworkFabric fabric, Sim
         Scheduler.At(_delayedUntilTicks, loop, this, (long)Occasion.EndDelay);
     }
 
+    /// <summary>Whether packets that the peer has sent are held up by a <see cref="Delay"/>.</summary>
+    public bool AwaitsLatePackets => Scheduler.NowTicks < _delayedUntilTicks && _waiting.Count > 0;
+
     /// <summary>Keeps a packet that arrives before its turn. It arrives again when its turn has come.</summary>
     public bool HoldsBack(Packet packet)
     {

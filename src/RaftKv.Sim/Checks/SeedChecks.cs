@@ -152,6 +152,18 @@ internal static class SeedChecks
         Needs = FeatureTraits.AutoStart,
     };
 
+    public static SeedCheck Difference { get; } = new(
+        "a server that differs", "ClassDrift.cs", "It stops answering, and the operator's trust repairs it")
+    {
+        Needs = Class,
+        DrawnBy = new("about half", seed => seed.Class is { DriftsAtEnd: true }),
+        Excludes =
+        [
+            new([Operator, SteadyClient], "their operator deploys the versions"),
+            new([LostDirectories, FastFailovers, HeldReplies, Hours], "these scripts count on calm servers"),
+        ],
+    };
+
     public static SeedCheck LastVersion { get; } = new(
         "a last version", "VersionPauses.cs", "A version whose check takes several timeouts begins after one check")
     {

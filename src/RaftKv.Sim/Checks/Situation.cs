@@ -233,6 +233,15 @@ internal enum Situation
     /// <summary>A server of a class learns that it differs.</summary>
     ClassDiffers,
 
+    /// <summary>A server of a class has another state than its leader at a comparison.</summary>
+    ClassStatesDiffer,
+
+    /// <summary>A server of a class starts under the next .NET, after a stop with a snapshot.</summary>
+    RuntimeChanged,
+
+    /// <summary>A server of a class refuses the next .NET, because it would replay commands.</summary>
+    RuntimeRefused,
+
     /// <summary>The operator makes one server's state the truth for all.</summary>
     ClassTrusted,
 

@@ -89,7 +89,7 @@ internal static class Convergence
             return $"{raft.Id} does not know the leader {wanted.Id}";
         if (!raft.Configuration.EqualsWithNotes(wanted.Configuration))
             return $"{raft.Id} has configuration {raft.Configuration}, not {wanted.Configuration}";
-        if (server.StateMachine.StateHash != leader.StateMachine.StateHash)
+        if (ReplicaState.Of(server.StateMachine) != ReplicaState.Of(leader.StateMachine))
             return $"{raft.Id} and the leader {wanted.Id} differ in "
                 + ReplicaState.Of(server.StateMachine).DifferenceFrom(ReplicaState.Of(leader.StateMachine));
         return null;

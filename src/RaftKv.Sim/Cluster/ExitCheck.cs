@@ -55,7 +55,9 @@ internal sealed class ExitCheck(SimWorld world, Machine machine)
         var isOfProbe = file.EndsWith(DiskProbe.FileName, StringComparison.Ordinal);
         // Without room for its promise, a node gives none.
         var isOfPromise = fault is { IsDiskFull: true } && file.Contains(PromiseFile.Name, StringComparison.Ordinal);
-        if (isOfProbe || isOfPromise || Machine.IsRefusedDeletion(error))
+        // A start goes on without room for its first record of the runtime.
+        var isOfRuntime = fault is { IsDiskFull: true } && file.Contains(RuntimeFile.Name, StringComparison.Ordinal);
+        if (isOfProbe || isOfPromise || isOfRuntime || Machine.IsRefusedDeletion(error))
             return;
         var isFull = fault is { IsDiskFull: true } && IsGrowing(file);
         if (!isFull && !file.EndsWith(SpillFile.Suffix, StringComparison.Ordinal))

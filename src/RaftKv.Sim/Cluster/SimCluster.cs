@@ -337,7 +337,7 @@ internal sealed class SimCluster
         IScratchFile CreateScratchFile()
         {
             Situations.Reach(Situation.ValuesOnDisk);
-            return new TimedScratchFile(machine.Disk.CreateScratchFile(), () => ValueRead?.Invoke(machine));
+            return new TimedScratchFile(_world, machine, () => ValueRead?.Invoke(machine), onBlocked: static _ => { });
         }
     }
 }

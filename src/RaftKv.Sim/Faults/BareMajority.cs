@@ -69,8 +69,12 @@ internal sealed class BareMajority(SimWorld world, SimCluster cluster, SeedConfi
     {
         // A change that was asked for before the repair may still take the majority away.
         var hasLeader = Servers.Any(raft => raft.Role == Role.Leader && !_absent.Contains(raft.Id));
-        return hasLeader || !cluster.Checks.IsQuorumWithout(_absent)
+        // A founder whose cluster has begun without it gives no vote until it has met a leader.
+        var waiting = cluster.Machines.Where(machine => machine.Server?.Node.Incarnations.WaitsForLeader == true);
+        return hasLeader || !cluster.Checks.IsQuorumWithout(_absent.Union(waiting.Select(IdOf)).ToHashSet())
             ? null
             : $"the majority without {string.Join(", ", _absent.Order())} has no leader";
+
+        static NodeId IdOf(Machine machine) => machine.Member.Id;
     }
 }

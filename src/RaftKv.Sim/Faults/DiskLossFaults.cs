@@ -50,13 +50,18 @@ internal sealed class DiskLossFaults(SimWorld world, SimCluster cluster, SeedCon
     {
         var victim = cluster.Machines[Choose.Choose("victim", configuration.Nodes)];
         var hasData = victim.FirstStart == FirstStart.Refused;
-        if (!hasData)
+        if (!hasData || HasLateFounderBeside(victim))
             Later(configuration.ClusterFaults.DiskLossAfter, Strike);
         else if (!configuration.ClusterFaults.DamagesLog)
             Wipe(victim);
         else
             Damage(victim);
     }
+
+    /// <summary>Such a founder waits for a leader, so the loss of another one could leave no majority.</summary>
+    private bool HasLateFounderBeside(Machine victim) =>
+        cluster.Checks.LedTerms > 0 && cluster.Machines.Take(configuration.Nodes)
+            .Any(other => other != victim && !other.Files.Names.Contains(IncarnationFile.Name));
 
     private void Damage(Machine victim)
     {

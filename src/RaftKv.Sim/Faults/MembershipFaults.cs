@@ -99,7 +99,8 @@ internal sealed class MembershipFaults(SimWorld world, SimCluster cluster, SeedC
     /// <summary>Many of these do not fit the member's role. A host has one address, so a move keeps it.</summary>
     private static MemberChange AnyChangeOf(Member member, IDecisions choose)
     {
-        var kind = Swarm.Pick(choose, "kind", [.. Enum.GetValues<MemberChangeKind>(), MemberChangeKind.Move]);
+        var ofOperators = Enum.GetValues<MemberChangeKind>().Except([MemberChangeKind.Annotate]);
+        var kind = Swarm.Pick(choose, "kind", [.. ofOperators, MemberChangeKind.Move]);
         return kind is MemberChangeKind.AddLearner or MemberChangeKind.Move
             ? new(kind, member.Id, member.Address)
             : new(kind, member.Id);

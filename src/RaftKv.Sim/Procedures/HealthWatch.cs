@@ -87,6 +87,25 @@ internal sealed class HealthWatch
     /// <returns>Why the cluster does not work; null if it does.</returns>
     public string? Status(IReadOnlyList<string>? endpoints = null) => AskStatus(endpoints ?? _site.Endpoints).Problem();
 
+    /// <summary>Like <see cref="Status"/>, but a store that its clients have filled counts as working.</summary>
+    public string? StatusBesideFullStore()
+    {
+        var status = AskStatus(_site.Endpoints);
+        return IsOnlyFull(status.First) && status.Shards.All(shard => shard.Problem() is null || IsOnlyFull(shard))
+            ? null
+            : status.Problem();
+    }
+
+    /// <summary>Whether the only fault of a group is a full store, in a seed that has a limit.</summary>
+    public bool IsOnlyFull(ClusterStatus group)
+    {
+        string[] faults = [.. group.Answers.SelectMany(answer => answer.Status?.Faults ?? [])];
+        return _site.Configuration is { Storage.Limits.MaxStoreBytes: > 0 } or { Operations.MemoryBytes: > 0 }
+                or { Operator.Grows: true }
+            && group.ProblemOfGroup() is null && faults.Length > 0
+            && Array.TrueForAll(faults, fault => fault.StartsWith(NodeHealth.StoreIsFull, StringComparison.Ordinal));
+    }
+
     /// <summary>Runs <c>client status</c>, for all that it finds.</summary>
     public StoreStatus AskStatus(IReadOnlyList<string> endpoints)
     {

@@ -145,7 +145,7 @@ internal sealed class OperatorProcedures
     {
         foreach (var node in _site.Cluster.Nodes)
             _site.Health.AwaitReady(node);
-        _site.InsistOnNoProblem("client status", () => _site.Health.Status());
+        _site.InsistOnNoProblem("client status", _site.Health.StatusBesideFullStore);
     }
 
     private IOException? TryServe(Machine node)

@@ -35,7 +35,7 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
         // A node that has nothing but the backup elects no node with a life, so the others need the third vote.
         if (crashesEarly && backup is not null && HasOnlyOneSeenLeader(others))
             absent.Serve();
-        Write(others, "first", count: 1);
+        Write(others, "first", count: 1, reserve: absent);
         if (!crashesEarly)
             AwaitCatchUp(absent, others);
         if (!crashesEarly && site.Often("repeats the set-up"))
@@ -128,10 +128,16 @@ internal sealed class SecondIncarnationProcedures(Site site, BackupProcedures ba
     private static bool HasOnlyOneSeenLeader(Machine[] nodes) =>
         nodes.Select(node => node.Server!.Replica.Raft).Count(raft => raft.LastIndex > raft.Snapshot.Index) == 1;
 
-    private void Write(Machine[] nodes, string value, int count)
+    private void Write(Machine[] nodes, string value, int count, Machine? reserve = null)
     {
         string[] endpoints = [.. nodes.Select(node => node.Address)];
-        site.Insist($"the {value} writes", () => site.Ask(PutAllAsync, endpoints: endpoints) is null);
+        site.Insist($"the {value} writes", () =>
+        {
+            // The log of a founder that waits for a leader tells the operator to start the others.
+            if (reserve is { Node: null } && nodes.Any(node => node.Server!.Node.Incarnations.WaitsForLeader))
+                reserve.Serve();
+            return site.Ask(PutAllAsync, endpoints: endpoints) is null;
+        });
 
         async Task PutAllAsync(Clerk clerk)
         {

@@ -68,7 +68,7 @@ internal sealed class StatusProcedures(Site site)
 
     private string? FindFalseAlarm(ClusterStatus shard, IEnumerable<NodeId> running)
     {
-        if (shard.Problem() is { } problem)
+        if (shard.Problem() is { } problem && !site.Health.IsOnlyFull(shard))
             return $"shard {shard.Shard} has a majority, but: {problem}";
         if (shard.Leader!.Id != site.Cluster.LeaderOf(shard.Shard)?.Raft.Id)
             return $"{shard.Leader.Id} does not lead shard {shard.Shard}";

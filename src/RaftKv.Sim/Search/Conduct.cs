@@ -66,7 +66,7 @@ internal sealed class Conduct
 
         if (input.Kind == InputKind.Message)
             Received(input.Message, before, hasReplied: sent is [{ Message.Kind: not MessageKind.PreVote }, ..]);
-        if (input.Kind == Input.LinkBusyKind && _raft.Role == Role.Follower && input.Target == _raft.Leader)
+        if (input.Kind == InputKind.LinkBusy && _raft.Role == Role.Follower && input.Target == _raft.Leader)
             _heardAt = _raft.Now;
         if (input.Kind == InputKind.SnapshotRead)
             CheckOldestSnapshot();
@@ -74,7 +74,7 @@ internal sealed class Conduct
             && _raft.Configuration.IsVoter(_raft.Id);
         var stepsDown = before.Role == Role.Leader && _raft.Role == Role.Follower;
         var longestOfOthers = Timeout * (RaftOptions.HighestPriority + 2);
-        if (stepsDown && input.Kind == Input.EntryRefusedKind)
+        if (stepsDown && input.Kind == InputKind.EntryRefused)
         {
             _commitAtRefusal = _raft.CommitIndex;
             Require(_raft.ElectionDeadline - _raft.Now > longestOfOthers, "let the others stand first");

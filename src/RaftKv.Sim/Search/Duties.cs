@@ -47,7 +47,7 @@ internal static class Duties
             CheckChange(raft, input.Changes!, effects, cluster.Rules);
         else if (choosesSuccessor && raft.Successor != NodeId.None)
             Require(raft, !HasBetterSuccessor(raft), "choose the responding voter with the longest log");
-        else if (input.Kind == Input.GoneKind && raft.ElectionDeadline != before.ElectionDeadline && !raft.IsOnlyVoter)
+        else if (input.Kind == InputKind.Gone && raft.ElectionDeadline != before.ElectionDeadline && !raft.IsOnlyVoter)
             Require(raft, cluster.Turns.IsInTurn(raft, input.Target), "take its turn in a fast failover");
         else if (input.Message is { Kind: MessageKind.AppendEntries } message && message.From == raft.Leader)
             Require(raft, message.Term != raft.Term || Knows(raft, message.AppendEntries), "learn what is committed");

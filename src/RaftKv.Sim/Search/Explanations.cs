@@ -52,7 +52,7 @@ internal static class Explanations
         LeaderGone => notice.Peer != NodeId.None && notice.Peer == before.Leader,
         LeaderStalled => notice.Value >= raft.Timeout() && notice.Peer == before.Leader
             && input.Message is { Kind: MessageKind.PreVoteReply, PreVoteReply.Granted: true },
-        EntryRefused => before.Role == Role.Leader && input.Kind == Input.EntryRefusedKind,
+        EntryRefused => before.Role == Role.Leader && input.Kind == InputKind.EntryRefused,
         EntriesRemoved => notice.Value > before.Commit.Value && notice.Value <= before.Last.Value,
         FollowerSilent => notice.Value >= raft.Timeout() && raft.Configuration.Find(notice.Peer) is not null,
         FollowerNeedsSnapshot or FollowerLostData or FollowerReplicates => notice.Value < raft.Timeout(),

@@ -20,7 +20,7 @@ internal sealed class OpenCalls
         if (input.Kind == InputKind.Transfer)
             _transfers++;
         var match = raft.Successor == NodeId.None ? null : MatchOfSuccessor(raft);
-        var sendsToSuccessor = input.Kind == Input.LinkBusyKind && input.Target == raft.Successor;
+        var sendsToSuccessor = input.Kind == InputKind.LinkBusy && input.Target == raft.Successor;
         if (before.Successor == NodeId.None || match > _matchOfSuccessor || sendsToSuccessor)
             _latestEnd = Math.Max(_latestEnd, raft.Now + (raft.Timeout() * raft.DiskStretch));
         _matchOfSuccessor = match;

@@ -37,8 +37,8 @@ internal sealed class ReachedRules
         if (input.Kind == InputKind.Message)
             Received(raft, before, input.Message, hasReplied: !sent.IsEmpty);
         var standsSooner = raft.ElectionDeadline < before.ElectionDeadline;
-        Reach(OnlyVoterStands, input.Kind == Input.GoneKind && raft.IsOnlyVoter && standsSooner);
-        Reach(BusyLinkCounts, input.Kind == Input.LinkBusyKind && raft.ElectionDeadline > before.ElectionDeadline);
+        Reach(OnlyVoterStands, input.Kind == InputKind.Gone && raft.IsOnlyVoter && standsSooner);
+        Reach(BusyLinkCounts, input.Kind == InputKind.LinkBusy && raft.ElectionDeadline > before.ElectionDeadline);
         Reach(LoneLeaderEndsTransfer, before.Successor != NodeId.None && raft.Successor == NodeId.None
             && raft is { Role: Role.Leader, Followers.Count: 0 });
     }

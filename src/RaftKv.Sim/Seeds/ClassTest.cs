@@ -55,8 +55,8 @@ public sealed class ClassTest<T>
         where TException : Exception => new(_tested with { Exceptions = [.. _tested.Exceptions, typeof(TException)] });
 
     /// <summary>
-    /// Excuses a harmless use of the clock, of chance, of a culture's order or of the environment, or a command without
-    /// a <see cref="Call"/>. The servers must still agree.
+    /// Excuses a harmless use of the clock, of chance, of the environment, or of the order of a culture or an immutable
+    /// set. It also excuses a command without a <see cref="Call"/>. The servers must still agree.
     /// </summary>
     /// <param name="member">A type or a method, such as <c>Audit</c> or <c>Audit.Write</c>.</param>
     public ClassTest<T> Excuse(string member)
@@ -182,7 +182,7 @@ public sealed class ClassTest<T>
         foreach (var scan in _tested.AllScans)
         {
             var mistake = ClassMistakes.OfMachine(scan) ?? ClassMistakes.OfProcess(scan)
-                ?? ClassMistakes.OfCulture(scan);
+                ?? ClassMistakes.OfCulture(scan) ?? (_tested.MayChangeState(scan) ? ClassMistakes.OfOrder(scan) : null);
             if (mistake is var (property, advice))
                 throw new ClassTestException(null, $"{property}: no seed shows a difference, but {advice}");
         }

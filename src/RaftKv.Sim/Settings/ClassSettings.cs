@@ -45,6 +45,15 @@ internal sealed record ClassSettings
     /// <summary>Whether servers may differ; see <see cref="Clients.ClassDrift"/>.</summary>
     public bool Drifts { get; init; }
 
+    /// <summary>Whether a server also differs after the faults, whose restarts undo most differences.</summary>
+    public bool DriftsAtEnd { get; init; }
+
+    /// <summary>Whether some commands have idempotency keys, which clients use again.</summary>
+    public bool UsesKeys { get; init; }
+
+    /// <summary>Whether the servers get new runtimes; see <see cref="Clients.ClassRuntimes"/>.</summary>
+    public bool ChangesRuntime { get; init; }
+
     /// <summary>Whether one more version is deployed after the faults, which let few versions begin.</summary>
     public bool DeploysAtEnd { get; init; }
 
@@ -73,6 +82,9 @@ internal sealed record ClassSettings
             DeploysAtEnd = deploys,
             HasDashboard = (upgrades || kind == SeedKind.Availability) && choose.Choose("dashboard", 4) > 0,
             Drifts = deploys && choose.Choose("drifts", 2) == 1,
+            DriftsAtEnd = deploys,
+            UsesKeys = Often(choose, "idempotency keys"),
+            ChangesRuntime = deploys && Often(choose, "new runtimes"),
         };
     }
 }

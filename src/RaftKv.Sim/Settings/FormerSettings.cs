@@ -14,6 +14,9 @@ internal static class FormerSettings
         // The time for which renewals were held back.
         "renewalWindow",
 
+        // History moved to the disk although the memory had space.
+        "warmHistoryBlocks",
+
         // These imitated an earlier simulator or server. All schedules run with today's.
         "hasOwnLanes", "slowLeaderAfter", "hasOlderFollowers",
     ];

@@ -41,8 +41,9 @@ internal static class SmallSizes
             LeastLinkWindowBytes = Pick(old.LeastLinkWindowBytes, 1),
             SpilledStates = Pick(old.SpilledStates, old.SpilledStates, 0),
             QuicklySentBytes = Pick(old.QuicklySentBytes, old.QuicklySentBytes, 1),
-            WarmHistoryBlocks = Pick(old.WarmHistoryBlocks, 1, 3),
         };
+        // A size that is gone. Without its draw, each seed would mean another run.
+        _ = Pick(0, 1, 2);
         // Reads that wait for their places also wait for their connections.
         return sizes.PausedReads < old.PausedReads ? sizes with { UnsentReplyBytes = 100 } : sizes;
 

@@ -29,7 +29,7 @@ internal sealed class SeedDeployments(
             IsClientIdle = () => Client?.Running?.Sockets.CalledHosts.Count == 0,
             Readiness = _readiness,
             Standbys = _standbys,
-            IsCalm = context.Faults.IsCalm,
+            IsCalm = context.IsCalm,
         };
         _all.Add(deployment);
         deployment.Install();
@@ -48,7 +48,7 @@ internal sealed class SeedDeployments(
         if (_all.Count == 0)
             return;
         _witness.Requests.Ended += _readiness.Notice;
-        if (context.Faults.IsCalm)
+        if (context.IsCalm)
             WatchSymptoms();
         var startTime = TimeSpan.Zero;
         WithoutBreaks(() =>

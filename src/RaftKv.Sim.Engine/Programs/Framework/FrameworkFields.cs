@@ -13,7 +13,7 @@ namespace RaftKv.Sim.Programs;
 /// </summary>
 /// <remarks>
 /// A cache that the framework fills by calling the program belongs here, too. If it were shared, only a worker's first
-/// seed would run that code. The fields are private. One that a version of .NET lacks is skipped.
+/// seed would run that code. The fields are private, and <see cref="RequiredMembers"/> checks that they exist.
 /// </remarks>
 internal static class FrameworkFields
 {
@@ -78,6 +78,21 @@ internal static class FrameworkFields
         ("System.Net.Mime.MimeMultiPart, System.Net.Mail", "s_boundary"),
         ("System.Transactions.InternalTransaction, System.Transactions.Local", "s_instanceIdentifier _nextHash"),
     ];
+
+    /// <summary>The further fields that <see cref="Find"/> reads.</summary>
+    private static readonly (string Type, string Fields)[] _ofObjects =
+    [
+        ("System.AppDomain", "ProcessExit DomainUnload"),
+        ("System.Diagnostics.ActivitySource" + Diagnostics, "s_activeSources _listeners"),
+        ("System.Diagnostics.DiagnosticListener" + Diagnostics, "s_allListeners _next _subscriptions"),
+        ("System.Diagnostics.DiagnosticListener+AllListenerObservable" + Diagnostics, "_subscriptions"),
+        ("System.Diagnostics.Metrics.Instrument" + Diagnostics, "_subscriptions"),
+        ("System.Diagnostics.Metrics.Meter" + Diagnostics, "s_allMeters _instruments _nonObservableInstrumentsCache"),
+        ("System.Diagnostics.SynchronizedList`1" + Diagnostics, "_volatileArray"),
+        ("System.Runtime.Loader.AssemblyLoadContext", "_resolving _resolvingUnmanagedDll _unloading"),
+    ];
+
+    public static IEnumerable<(string Type, string Fields)> Names => [.. _holders, .. _identifiers, .. _ofObjects];
 
     /// <summary>The types whose static fields are listed.</summary>
     public static IEnumerable<Type> Types => _holders.Select(holder => Type.GetType(holder.Type)).OfType<Type>();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Reflection;
 using System.Runtime;
 using System.Text.RegularExpressions;
@@ -9,7 +8,7 @@ namespace RaftKv.Sim.Programs;
 /// Resets the counters and settings of the framework that all processes of a seed share. All seeds of a worker share
 /// one real process, so the next seed would see them.
 /// </summary>
-/// <remarks>The fields are private. One that a version of .NET lacks is skipped.</remarks>
+/// <remarks>The fields are private. Those of ASP.NET Core are skipped if the system does not use it.</remarks>
 internal sealed class FrameworkState
 {
     private const BindingFlags Any =
@@ -26,9 +25,8 @@ internal sealed class FrameworkState
         foreach (var counter in TypesWithCounters.Select(name => Type.GetType(name)).OfType<Type>()
             .SelectMany(type => type.GetFields(Any)).Where(field => field.IsStatic && field.FieldType == typeof(long)))
             Save(0L, first => counter.SetValue(null, first));
-        Save(typeof(Task), null, "s_taskIdCounter");
-        Save(typeof(TaskScheduler), null, "s_taskSchedulerIdCounter");
-        Save(typeof(Activity), null, "s_currentRootId");
+        foreach (var (type, field) in Counters)
+            Save(Type.GetType(type)!, null, field);
         // Data Protection creates the folder of its keys when it first asks for it.
         if (Type.GetType(KeyFolders)?.GetField("_defaultDirectoryLazy", Any)?.GetValue(null) is { } folder)
             Save(folder.GetType(), folder, "_state", "_factory", "_value");
@@ -36,6 +34,15 @@ internal sealed class FrameworkState
         Save(GCSettings.LatencyMode, mode => GCSettings.LatencyMode = mode);
         Save(GCSettings.LargeObjectHeapCompactionMode, mode => GCSettings.LargeObjectHeapCompactionMode = mode);
     }
+
+    /// <summary>The static fields from which .NET numbers its objects.</summary>
+    public static (string Type, string Field)[] Counters =>
+    [
+        ("System.Diagnostics.Activity, System.Diagnostics.DiagnosticSource", "s_currentRootId"),
+        ("System.Net.Http.HttpConnectionBase, System.Net.Http", "s_connectionCounter"),
+        ("System.Threading.Tasks.Task", "s_taskIdCounter"),
+        ("System.Threading.Tasks.TaskScheduler", "s_taskSchedulerIdCounter"),
+    ];
 
     /// <summary>
     /// The types that number the connections and requests of ASP.NET Core, from the real time on. The numbers appear in

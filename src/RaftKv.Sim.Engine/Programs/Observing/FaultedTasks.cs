@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Threading.Channels;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Programs;
@@ -60,13 +61,24 @@ internal sealed class FaultedTasks(ProgramProcess process)
         where exception is not (null or IOException or TimeoutException or ObjectDisposedException
             or OperationCanceledException or UnauthorizedAccessException)
         let stack = new StackTrace(exception, true).GetFrames()
-        let thrower = Array.Find(stack, frame => frame.GetMethod()?.Module != typeof(object).Module)
+        let thrower = Array.Find(stack, frame => !IsPassedOver(frame, exception))
         where thrower is not null && UserFrames.IsOfUser(thrower, process.Host.Code)
         select Describe(fault, exception, UserFrames.Describe(stack, process.Host.Code))).FirstOrDefault();
 
     private string Describe(Fault fault, Exception exception, string frames) =>
         $"on {process.Host.Node} at {Seconds.Moment(fault.Ticks)}, a task that nobody has awaited threw "
         + $"{exception.GetType().Name}: {MessageOf(exception)}{frames}";
+
+    /// <summary>
+    /// The framework throws for its caller, as LINQ does for an empty list. But it also throws because of a fault or a
+    /// stop: in the code of the network, for a closed channel or collection, or with an outage as the cause.
+    /// </summary>
+    private static bool IsPassedOver(StackFrame frame, Exception exception) =>
+        frame.GetMethod() is not { DeclaringType: { } type } method
+        || method.Module == typeof(object).Module
+        || (!UserFrames.IsOfProgram(frame) && !type.IsIn("System.Net") && !type.IsIn("Microsoft.AspNetCore")
+            && !type.Name.StartsWith("BlockingCollection", StringComparison.Ordinal)
+            && exception is not ChannelClosedException && !Outages.Explain(exception));
 
     private static bool IsObserved(Fault fault) => TaskInternals.IsObserved(fault.Holder);
 

@@ -36,6 +36,17 @@ internal sealed class WireTexts
         _encrypting = null;
     }
 
+    /// <summary>Whether bytes only manage their connection, and so are neither a request nor an answer.</summary>
+    public bool IsControl(ReadOnlySpan<byte> bytes)
+    {
+        var text = Describe(bytes);
+        if (text is "TLS" or "TLS alert" or "TLS handshake")
+            return bytes.Length < RecordStart || !_records.ContainsKey(XxHash128.HashToUInt128(bytes[..RecordStart]));
+        var plain = text.StartsWith("TLS: ", StringComparison.Ordinal) ? text["TLS: ".Length..] : text;
+        return plain is "100 Continue"
+            || (plain is not "HTTP/2 begins" && plain.StartsWith("HTTP/2 ", StringComparison.Ordinal));
+    }
+
     public string Describe(ReadOnlySpan<byte> bytes)
     {
         const byte ChangeCipher = 20, Alert = 21, Handshake = 22, Data = 23;

@@ -16,7 +16,7 @@ internal sealed class Witness : IDisposable
     {
         Current = this;
         Requests = new ServedRequests(seesBeginnings: options.HasDeployment);
-        if (!world.Trace.IsRecording)
+        if (!world.Trace.IsRecording && options.Script is null)
             return;
         Texts = new WireTexts
         {
@@ -39,7 +39,7 @@ internal sealed class Witness : IDisposable
     public ServerErrors Errors { get; } = new();
     public ServedRequests Requests { get; }
 
-    /// <summary>Describes messages; null if nobody reads the trace.</summary>
+    /// <summary>Describes messages; null if neither a trace nor a script needs that.</summary>
     public WireTexts? Texts { get; }
 
     public CertificateStores StoresOf(ProgramHost host) =>

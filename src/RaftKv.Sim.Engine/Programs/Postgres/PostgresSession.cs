@@ -74,7 +74,8 @@ internal sealed partial class PostgresSession(PostgresHost host, SimConnection c
     /// <summary>Ends the session if the client has vanished without a word.</summary>
     public void CheckClient()
     {
-        if (client.IsHalfOpen)
+        // A statement that is only late still arrives, also if its client has given up.
+        if (client is { IsHalfOpen: true, Tcp: not { AwaitsLatePackets: true } })
             Closed("keep-alive");
     }
 

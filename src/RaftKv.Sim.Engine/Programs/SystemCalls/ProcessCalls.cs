@@ -65,6 +65,13 @@ internal static unsafe class ProcessCalls
 
     public static int GetPid() => 1000 + ProgramProcess.Current.Loop.Generation;
 
+    /// <summary>The signal 0 only asks whether a process exists.</summary>
+    public static int Kill(int process, int signal)
+    {
+        using var outside = HookTable.Leave();
+        return signal == 0 && process == GetPid() ? 0 : throw Unsupported.FailAt(nameof(Kill));
+    }
+
     public static int SchedGetCpu() => 0;
 
     public static double GetCpuUtilization(void* previous) => 0;

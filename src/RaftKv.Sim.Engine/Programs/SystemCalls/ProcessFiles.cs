@@ -35,6 +35,9 @@ internal sealed class ProcessFiles(ProgramProcess process, FileTree tree)
     /// <summary>The watchers of folders, by their descriptors.</summary>
     public Dictionary<nint, FileWatcher> Watchers => _changes.Watchers;
 
+    /// <summary>The descriptors of <c>/dev/null</c>.</summary>
+    public HashSet<nint> NullDevices { get; } = [];
+
     private DiskFaults Faults => Tree.Volume.Faults;
 
     public OpenFile? Find(nint descriptor) => _open.GetValueOrDefault(descriptor);

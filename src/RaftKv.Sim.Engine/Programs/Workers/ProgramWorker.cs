@@ -63,6 +63,16 @@ internal static class ProgramWorker
     {
         // 'timeout' and CI systems send this to all processes. The parent lets the seed finish, and closes the input.
         _ = Signal(Terminate, Ignore);
+        try
+        {
+            RequiredMembers.Check();
+        }
+        catch (PlatformNotSupportedException changed)
+        {
+            Warn(changed.Message);
+            End(1);
+        }
+
         Install();
         if (Fence.Raise() is { } gap)
             Warn($"{Warning}native code could change real files or reach real addresses, because {gap}.");

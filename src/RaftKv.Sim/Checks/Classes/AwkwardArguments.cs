@@ -1,3 +1,4 @@
+using System.Globalization;
 using RaftKv.Classes;
 using RaftKv.Classes.Json;
 using RaftKv.KeyValue;
@@ -5,8 +6,11 @@ using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Checks;
 
-/// <summary>Replaces one value in the arguments of a call by a missing, empty, extreme or very long one.</summary>
-internal sealed class AwkwardArguments(IDecisions choose)
+/// <summary>
+/// Replaces one value in the arguments of a call by a missing, empty, extreme or very long one, or by one at a constant
+/// of its method.
+/// </summary>
+internal sealed class AwkwardArguments(IDecisions choose, IReadOnlyList<object> constants)
 {
     private const int LongText = 20_000;
     private const int LongList = 300;
@@ -51,6 +55,39 @@ internal sealed class AwkwardArguments(IDecisions choose)
         ];
     }
 
+    /// <summary>A limit may hold for its own number, or only beyond it.</summary>
+    private static object? Near(object constant, int distance, LeafShape leaf)
+    {
+        if (constant is not decimal number)
+            return leaf.Type == typeof(string) ? constant : null;
+        try
+        {
+            number += distance;
+            return leaf switch
+            {
+                NumberShape other => other.From(number),
+                EnumShape => Enum.IsDefined(leaf.Type, Enum.ToObject(leaf.Type, (long)number))
+                    ? Enum.ToObject(leaf.Type, (long)number)
+                    : null,
+                _ when Type.GetTypeCode(leaf.Type) is >= TypeCode.SByte and <= TypeCode.Decimal =>
+                    Convert.ChangeType(number, leaf.Type, CultureInfo.InvariantCulture),
+                _ => null,
+            };
+        }
+        catch (OverflowException)
+        {
+            return null;
+        }
+    }
+
+    private object? VaryLeaf(object value, LeafShape leaf)
+    {
+        object[] near =
+            [.. constants.SelectMany(one => Enumerable.Range(-1, 3).Select(by => Near(one, by, leaf)))
+                .OfType<object>().Distinct()];
+        return near.Length > 0 && choose.Choose("constant", 2) == 1 ? Pick(near) : Pick(ValuesOf(leaf.Type, value));
+    }
+
     private object? Vary(object? value, Type type)
     {
         // JSON with a missing property gives null, whatever the type declares.
@@ -61,7 +98,10 @@ internal sealed class AwkwardArguments(IDecisions choose)
         switch (Shape.TryOf(type))
         {
             case LeafShape leaf:
-                return Pick(ValuesOf(leaf.Type, value));
+                return VaryLeaf(value, leaf);
+            case UnionShape union:
+                // An empty union is as easy to send as null.
+                return union.CaseOf(value) is var (_, ofCase, content) ? union.With(Vary(content, ofCase)) : value;
             case CollectionShape shape:
                 return shape.With(VaryItems(value, shape));
             case ObjectShape declared when declared.ShapeOf(value).Fields is [_, ..] fields:

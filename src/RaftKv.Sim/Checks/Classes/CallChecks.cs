@@ -69,7 +69,7 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
             if (tested.Class.Find(call.Key) is { } method)
             {
                 tested.Called?.Invoke(method, own.Outcome.Result.Succeeded);
-                _latestCalls[method.Name] = call;
+                _latestCalls[method.Name] = call with { Value = KeyedCalls.ArgumentsOf(call) };
                 TryAwkward(before, call, input);
             }
 
@@ -116,12 +116,13 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
                 $"in {step()}, {method} has thrown {failure.GetType().Name}: {failure.Message}\n{failure.StackTrace}");
         }
 
-        if (failure is null && !result.Succeeded && before.DifferenceFrom(observed.State) is { } change)
+        if (failure is null && !result.Succeeded && before.ChangeFrom(observed.State) is { } change)
             Fail(ClassMistakes.LateRefusal, $"{step()} throws after it has changed {change}");
         if (call.IsReadOnly)
             return;
         var restored = observed.State.Load();
-        if (observed.State.DifferenceFrom(new InstanceState(restored)) is { } lost)
+        var loaded = new InstanceState(restored);
+        if ((observed.State.SpellingUnlike(loaded) ?? observed.State.DifferenceFrom(loaded)) is { } lost)
             Fail(ClassMistakes.ForgottenField, $"after {step()}, {Server} and {Copy} differ in {lost}");
         // On the copy, so that an invariant cannot change a server.
         foreach (var (name, holds) in tested.Invariants)
@@ -145,7 +146,8 @@ internal sealed class CallChecks(ScenarioRun run, ClassUnderTest tested)
     private void TryAwkward(InstanceState state, KvRequest call, CallInput input)
     {
         if (!tested.DrawsAwkward || state.Version.Number == 0 || _choose.Choose("awkward", CallsPerAwkwardOne) > 0
-            || new AwkwardArguments(_choose).Vary(tested.Class, call) is not { } awkward)
+            || new AwkwardArguments(_choose, tested.Scans[tested.Class.MethodOf(call)].Constants)
+                .Vary(tested.Class, call) is not { } awkward)
             return;
         var copy = state.Load();
         var story = $"the awkward call {tested.Describe(awkward)}";

@@ -22,6 +22,8 @@ internal sealed class CheckedClass(
     public static InstanceState StateOf(KvStateMachine store) =>
         ((CheckedInstance)store.State.Class.Object.Instance).State;
 
+    public static object ValueOf(KvStateMachine store) => ((CheckedInstance)store.State.Class.Object.Instance).Value;
+
     public string? WhyUnknown(KvRequest request, HostedVersion version) => release.WhyUnknown(request, version);
 
     public IEnumerable<string> WarningsOf(HostedVersion version) => release.WarningsOf(version);
@@ -55,6 +57,10 @@ internal sealed class CheckedClass(
 
         public PendingTimer? NextTimer => instance.NextTimer;
 
+        public long? NextKeyExpiryMs => instance.NextKeyExpiryMs;
+
+        public object Value => instance.Value;
+
         public string? TimerObstacle => instance.TimerObstacle;
 
         public CallOutcome Run(KvRequest request, CallInput input)
@@ -71,19 +77,17 @@ internal sealed class CheckedClass(
                 _timeMs = input.TimeMs;
             }
 
-            if (request.IsReadOnly)
-                outcome = drift?.Disturb(outcome) ?? outcome;
+            outcome = drift?.Disturb(request, outcome) ?? outcome;
+            if (!request.IsReadOnly && drift?.TryDisturb(instance, input) == true)
+                State = new InstanceState(instance);
             var growthBytes = request.IsReadOnly ? 0 : heaps.Allocate(before, State, input.IsReplay);
             return outcome with { GrowthBytes = growthBytes };
         }
 
         public byte[] Save() => State.Snapshot;
 
-        public StateSurvey Survey(HostedVersion? blocked)
-        {
-            var survey = instance.Survey(blocked) with { HeapBytes = heaps.BytesOf(State) };
-            return drift?.Disturb(survey) ?? survey;
-        }
+        public StateSurvey Survey(HostedVersion? blocked) =>
+            instance.Survey(blocked) with { HeapBytes = heaps.BytesOf(State) };
 
         public bool ReloadsFor(HostedVersion version) => instance.ReloadsFor(version);
 

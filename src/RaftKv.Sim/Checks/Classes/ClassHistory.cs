@@ -26,6 +26,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
     private readonly Dictionary<(int State, Call Call), KvResult> _answers = [];
 
     private ClassInstance _model = tested.ReleaseOf(HostedVersion.None).Create(HostedVersion.None);
+    private KeyCheck _keys = new(tested, new IdempotencyKeys());
     private bool _isNew = true;
     private LogIndex _applied;
     private long _timeMs;
@@ -54,6 +55,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         _model = inherited.IsUsed
             ? code.Load(inherited.Object.Instance.Save(), inherited.Version)
             : code.Create(HostedVersion.None);
+        _keys = new KeyCheck(tested, inherited.IsUsed ? new InstanceState(_model).Load().Keys : _model.Keys);
     }
 
     public Call Begin(int client, KvRequest request)
@@ -94,13 +96,17 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
             return;
         call.Input = new CallInput(
             _logged.Count, _timeMs, command.Parts.Class?.Seed ?? 0,
-            ChecksTimers: _protocol >= RecordedFormat.OfCheckedRecords);
+            ChecksTimers: _protocol >= RecordedFormat.OfCheckedRecords)
+        {
+            Client = command.Parts.Caller?.NamedUser ?? 0,
+        };
         call.Position = _logged.Count;
         _logged.Add(call);
     }
 
     /// <param name="latest">The last state of the servers.</param>
-    public void Judge(InstanceState? latest)
+    /// <param name="withoutDrift">Undoes what an <see cref="IClassDrift"/> has changed.</param>
+    public void Judge(InstanceState? latest, Func<InstanceState, InstanceState> withoutDrift)
     {
         if (_logged.Find(call => call.HasFailed) is { } denied)
             run.Fail("a failed call is not applied", $"{denied} is in the log, but its client was told otherwise");
@@ -108,7 +114,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         foreach (var (position, call) in _logged.Index())
             _answers.Add((position, call), Advance(call));
 
-        if (latest?.DifferenceFrom(_states[^1]) is { } difference)
+        if (latest is not null && withoutDrift(latest).DifferenceFrom(withoutDrift(_states[^1])) is { } difference)
             run.Fail("a command is applied once", $"the servers and one instance differ in {difference}");
         Operation<Call, KvResult>[] history =
             [.. _calls.Union(_logged).Where(call => call.Result is not null
@@ -117,7 +123,7 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
             return;
         var calls = found.Excerpt.Select(index => new WrongCall(history[index].Input.Name, history[index].Client));
         var reason = found.Sentence;
-        run.FailAtAnswer(found.At, new InvariantViolationException("linearizability", reason), calls);
+        run.Demands.FailAtAnswer(found.At, new InvariantViolationException("linearizability", reason), calls);
     }
 
     public bool Step(int state, Call input, Outcome<KvResult> outcome, out int next)
@@ -127,7 +133,8 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
             return false;
         if (!_answers.ContainsKey((state, input)))
             _answers.Add((state, input), _states[state].Load().Run(input.Request).Result);
-        return !outcome.IsKnown || AreEqual(_answers[(state, input)], outcome.Value);
+        return !outcome.IsKnown
+            || ObservedCall.HaveEqualValues(tested.Class, input.Request, _answers[(state, input)], outcome.Value);
     }
 
     public bool IsReadOnly(Call input, Outcome<KvResult> outcome) => input.Request.IsReadOnly;
@@ -153,9 +160,11 @@ internal sealed class ClassHistory(ScenarioRun run, ClassUnderTest tested) : IMo
         }
 
         _isNew = false;
-        var (outcome, state) = ObservedCall.Run(_model, call.Request, call.Input);
-        _states.Add(state);
-        return outcome.Result;
+        var observed = ObservedCall.Run(_model, call.Request, call.Input);
+        if (_keys.ProblemOf(call.Request, call.Input, _states[^1], observed) is { } problem)
+            run.Fail(KeyCheck.Property, $"{call}: {problem}");
+        _states.Add(observed.State);
+        return observed.Outcome.Result;
     }
 
     private static Operation<Call, KvResult> OperationOf(Call call) => call.Result is { } result

@@ -24,6 +24,9 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
     /// <summary>A random result with two values is the same so many times by a chance of one in 2³¹.</summary>
     private const int Repetitions = 32;
 
+    /// <summary>The most static fields in one message.</summary>
+    private const int NamedFields = 3;
+
     private const string PassIt = "Let the client pass the value as an argument.";
 
     private readonly HashSet<KvKey> _withChance =
@@ -61,6 +64,13 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
             + "machines. Pass StringComparer.Ordinal or StringComparison.Ordinal.")
         : null;
 
+    /// <summary>Like <see cref="OfMachine"/>, for the order of an immutable or frozen table.</summary>
+    public static (string Property, string Advice)? OfOrder(CodeScan scan) => scan.ProcessOrder is var (method, use)
+        ? (HashOrder, $"{method} takes the items of {use}. An immutable or frozen set or dictionary has another order "
+            + "in each process. Call Order() before any other use of the items, or use a sorted collection. If their "
+            + $"order has no effect, call Excuse(\"{method}\").")
+        : null;
+
     /// <summary>Finds uses of data that each machine has its own copy of. Equal machines agree all the same.</summary>
     public static IEnumerable<string> WarningsOf(CodeScan scan)
     {
@@ -88,7 +98,7 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
                 + "Use CultureInfo.InvariantCulture and StringComparison.Ordinal.");
         }
 
-        return OfChangedStatic(scan) ?? OfSnapshot(scan, before) ?? Unknown(scan);
+        return OfChangedStatic(scan) ?? OfSnapshot(scan, before) ?? OfOrder(scan) ?? Unknown(scan);
 
         bool DiffersIn(int culture) =>
             ObservedCall.Run(before.Load(), call, input, culture).DifferenceFrom(first, call) is not null;
@@ -98,8 +108,18 @@ internal sealed class ClassMistakes(ClassUnderTest tested)
     public (string Property, string Advice) OfUnrepeatable(CodeScan scan) =>
         OfMachine(scan) ?? OfChangedStatic(scan) ?? OfProcess(scan) ?? Unknown(scan);
 
-    private static (string Property, string Advice) Unknown(CodeScan scan) =>
-        (Unexplained, $"The cause is unknown. {scan.Name} may use only its arguments and the stored fields.");
+    /// <summary>
+    /// A static field may be unchanged, or of a type whose changes no text shows. Another method may use it.
+    /// </summary>
+    private (string Property, string Advice) Unknown(CodeScan scan)
+    {
+        var suspects = scan.StaticFields.Concat(tested.AllScans.SelectMany(other => other.StaticFields)).Distinct()
+            .Where(field => !field.IsInitOnly || Shape.TryOf(field.FieldType) is not LeafShape { Type.IsArray: false });
+        return string.Join(" or ", suspects.Take(NamedFields).Select(NameOf)) is [_, ..] names
+            ? (StaticField, $"The likely cause is the static field {names}. A snapshot has at most a copy of its "
+                + "value, so it must never change, and no result may depend on its identity. Remove 'static'.")
+            : (Unexplained, $"The cause is unknown. {scan.Name} may use only its arguments and the stored fields.");
+    }
 
     private (string Property, string Advice)? OfChangedStatic(CodeScan scan) =>
         scan.StaticFields.FirstOrDefault(one => TextOf(one) != _statics[one]) is { } field

@@ -65,7 +65,11 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
                 draws.Returned(call, result);
                 var method = Encoding.UTF8.GetString(call.Key.Span);
                 if (!call.IsReadOnly)
-                    commands.Add(new Command(method, TextOf(call.Value.Span), timeMs, seed, TextOf(result)));
+                {
+                    // The result of timers is a hash, which later code cannot free of its spelling.
+                    var kept = observed.Outcome.Timers is null ? result : observed.Outcome.Plain ?? result;
+                    commands.Add(new Command(method, TextOf(call.Value.Span), timeMs, seed, TextOf(kept)));
+                }
             }
 
             stages.Add(new Stage([.. commands], TextOf(instance.Save())));
@@ -147,6 +151,12 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
     private static string TextOf(in KvResult result) =>
         (result.Succeeded ? Returns : "throws ") + TextOf(result.Value.GetValueOrDefault().Span);
 
+    private static KvResult ResultOf(Command command) =>
+        new(KvStatus.Ok, Encoding.Latin1.GetBytes(command.Result.Split(' ', 2)[^1]))
+        {
+            Succeeded = command.Result.StartsWith(Returns, StringComparison.Ordinal),
+        };
+
     private static KvRequest CallOf(Command command) =>
         new(KvOperation.Call, command.Method, Encoding.Latin1.GetBytes(command.Arguments));
 
@@ -164,8 +174,11 @@ internal sealed record ClassRecording(int Format, HostedVersion Version, ClassRe
             var call = CallOf(command);
             if (call.Key != LeaderCalls.Timers.Key && tested.Class.WhyUnknown(call, Version) is { } unknown)
                 return unknown;
-            var result = TextOf(Run(instance, command).Outcome.Result);
-            if (result != command.Result)
+            var outcome = Run(instance, command).Outcome;
+            var result = TextOf(outcome.Result);
+            var recorded = ResultOf(command);
+            if (!ObservedCall.HaveEqualValues(tested.Class, call, outcome.Result, recorded)
+                && !ClassHistory.AreEqual(outcome.AsLogged ?? outcome.Plain ?? outcome.Result, recorded))
                 return $"{tested.Describe(call)} has another result: {InstanceState.Contrast(result, command.Result)}";
         }
 

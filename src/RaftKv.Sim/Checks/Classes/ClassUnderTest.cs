@@ -66,6 +66,9 @@ internal sealed record ClassUnderTest
     public ReplicatedClass ReleaseOf(HostedVersion version) =>
         Older.FirstOrDefault(code => code.Newest.Number >= version.Number) ?? Class;
 
+    /// <summary>Whether a scan is that of the constructor or of a command. Only one server runs a query.</summary>
+    public bool MayChangeState(CodeScan scan) => !Scans.Any(one => one.Value == scan && one.Key.IsQuery);
+
     public bool Expects(Exception failure) => Exceptions.Any(type => type.IsInstanceOfType(failure));
 
     public void Blame(ScenarioRun run, string property, string detail)
@@ -95,7 +98,9 @@ internal sealed record ClassUnderTest
 
     public string Describe(KvRequest call)
     {
-        var text = Class.Find(call.Key)?.Describe(call, Class.CallerRules) ?? "the due timers";
+        var text = Class.Find(call.Key)?.Describe(call, Class.CallerRules)
+            ?? (call.Key == LeaderCalls.Expire.Key ? "the end of idempotency keys" : "the due timers");
+        text += KeyedCalls.KeyOf(call) is { } key ? $" with key {(ushort)key:x4}" : "";
         return text.Length <= Shown ? text : $"{text[..(Shown / 2)]}…{text[^(Shown / 2)..]}";
     }
 

@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Reflection.Emit;
 using RaftKv.Classes;
 using RaftKv.Classes.Json;
 
@@ -14,10 +13,8 @@ internal sealed class CodeScan
     /// <summary>The code of a [GeneratedRegex] is .NET's own, although it is in the user's assembly.</summary>
     private const string GeneratedRegexes = "System.Text.RegularExpressions.Generated";
 
-    private static readonly Dictionary<short, OpCode> _opCodes = typeof(OpCodes).GetFields()
-        .Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
-
     private readonly OrderedDictionary<MemberInfo, bool> _used = [];
+    private readonly List<object> _literals = [];
     private readonly Assembly _assembly;
     private readonly UserCode? _code;
     private readonly IReadOnlyList<string> _excused;
@@ -43,6 +40,18 @@ internal sealed class CodeScan
         Fields.Where(one => one.IsStatic && IsOfUser(one) && !IsGenerated(one.DeclaringType!));
 
     public IEnumerable<FieldInfo> Fields => _used.Keys.OfType<FieldInfo>();
+
+    /// <summary>
+    /// The numbers and the words in the user's code and in its static fields; see <see cref="CodeConstants"/>.
+    /// </summary>
+    public IReadOnlyList<object> Constants => field ??=
+    [
+        .. _literals.Union(StaticFields.Where(one => one.IsInitOnly && !one.DeclaringType!.ContainsGenericParameters)
+            .Select(one => CodeConstants.Of(one.GetValue(null))).OfType<object>()),
+    ];
+
+    /// <summary>The first place that <see cref="ProcessOrders"/> has found; null if there is none.</summary>
+    public (string Method, string Use)? ProcessOrder { get; private set; }
 
     /// <summary>A member that reads the clock; null if there is none.</summary>
     public string? Clock => Find(
@@ -89,29 +98,6 @@ internal sealed class CodeScan
         method is { IsConstructor: true, DeclaringType.FullName: "System.Random" } && method.GetParameters().Length > 0
         || (method.DeclaringType == typeof(Replicated) && method.Name == $"get_{nameof(Replicated.Random)}");
 
-    private static IEnumerable<MemberInfo> MembersIn(MethodBase method)
-    {
-        var code = method.GetMethodBody()?.GetILAsByteArray() ?? [];
-        var ofType = method.DeclaringType?.GetGenericArguments();
-        var ofMethod = method.IsGenericMethod ? method.GetGenericArguments() : null;
-        for (var at = 0; at < code.Length;)
-        {
-            var opCode = _opCodes[code[at] == 0xFE ? (short)(0xFE00 | code[at + 1]) : code[at]];
-            at += opCode.Size;
-            if (opCode.OperandType is OperandType.InlineMethod or OperandType.InlineField)
-                yield return method.Module.ResolveMember(BitConverter.ToInt32(code, at), ofType, ofMethod)!;
-            at += opCode.OperandType switch
-            {
-                OperandType.InlineNone => 0,
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-                OperandType.InlineVar => 2,
-                OperandType.InlineI8 or OperandType.InlineR => 8,
-                OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(code, at)),
-                _ => 4,
-            };
-        }
-    }
-
     /// <summary>Finds a method of .NET whose type and name begin with one of some texts.</summary>
     private string? Find(params string[] beginnings) => Methods
         .Where(method => Shape.IsOfFramework(method.DeclaringType!))
@@ -144,7 +130,13 @@ internal sealed class CodeScan
             Visit(implied);
         if (member is not MethodBase method)
             return;
-        var members = MembersIn(method).ToList();
+        var code = Instruction.AllOf(method);
+        // A static constructor has the constants of other methods, too.
+        if (method is not ConstructorInfo { IsStatic: true })
+            _literals.AddRange(CodeConstants.In(code));
+        if (ProcessOrder is null && ProcessOrders.FindIn(method, code, IsOfUser) is { } use)
+            ProcessOrder = (IsGenerated(method.DeclaringType!) || method.Name.StartsWith('<') ? Name : name, use);
+        var members = code.Select(instruction => instruction.Operand).OfType<MemberInfo>().ToList();
         // The stopwatch of a metric is harmless. If its time reached the state, the servers would show it.
         if (_code is not null && members.Exists(used => used.DeclaringType?.Namespace == "System.Diagnostics.Metrics"))
             members.RemoveAll(used => used.DeclaringType?.Name == "Stopwatch");

@@ -51,6 +51,10 @@ internal sealed class ExtremeNumbers(ClassUnderTest tested, IDecisions choose)
                 when Type.GetTypeCode(integer) is >= TypeCode.Int32 and <= TypeCode.UInt64:
                 yield return Convert.ChangeType(int.MaxValue, integer, null);
                 break;
+            case UnionShape union when value is not null && union.CaseOf(value) is var (_, ofCase, content):
+                foreach (var variant in VariantsOf(content, ofCase, visited))
+                    yield return union.With(variant);
+                break;
             case ObjectShape declared when value is not null && visited.Add(value):
                 foreach (var field in declared.ShapeOf(value).Fields)
                 {

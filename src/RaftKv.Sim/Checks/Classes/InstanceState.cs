@@ -14,6 +14,7 @@ internal sealed class InstanceState
     private readonly (FieldInfo Field, string Text)[] _fields;
     private readonly (FieldInfo Field, object[] Keys)[] _tables;
     private readonly string _timers;
+    private readonly (int Count, ulong Hash) _keys;
 
     /// <param name="instance">The instance.</param>
     /// <param name="expected">A state that is probably equal. If it is, its texts need not be written again.</param>
@@ -21,6 +22,7 @@ internal sealed class InstanceState
     {
         Snapshot = instance.Save();
         _timers = $"[{instance.Timers}]";
+        _keys = (instance.Keys.Count, instance.Keys.Hash);
         Class = instance.Class;
         Version = instance.Rules.Version;
         var format = instance.Rules.State.Format!;
@@ -51,6 +53,23 @@ internal sealed class InstanceState
 
     public byte[] Snapshot { get; }
 
+    /// <summary>The snapshot without the idempotency keys.</summary>
+    private ReadOnlySpan<byte> Content
+    {
+        get
+        {
+            ReadOnlyMemory<byte> rest = Snapshot;
+            if (Version.Number > 0)
+                IdempotencyKeys.Skip(ref rest);
+            return rest.Span;
+        }
+    }
+
+    /// <summary>The hashes that servers compare, by their names; none with a user's serializer.</summary>
+    private Dictionary<string, ulong> Values => field ??= Load().Survey().Fields
+        .Where(one => one.ValueHash is not null && one.Name != ClassInstance.NameOfKeys)
+        .ToDictionary(one => one.Name, one => one.ValueHash!.Value);
+
     /// <summary>Shows two texts from a little before their first difference on.</summary>
     public static string Contrast(string one, string other)
     {
@@ -73,20 +92,39 @@ internal sealed class InstanceState
     public FieldInfo[] FieldsUnlike(InstanceState other) =>
         [.. _fields.Where((own, position) => own.Text != other._fields[position].Text).Select(own => own.Field)];
 
-    /// <summary>Describes the first field of the state that differs; null if the states are equal.</summary>
-    public string? DifferenceFrom(InstanceState other)
+    /// <summary>Describes the first part of the state with another value; null if the states are equal.</summary>
+    /// <remarks>Like the servers, it ignores which objects are shared.</remarks>
+    public string? DifferenceFrom(InstanceState other) => ChangeFrom(other)
+        ?? (_keys == other._keys ? null : $"the idempotency keys: {_keys.Count} against {other._keys.Count}");
+
+    /// <summary>Like <see cref="DifferenceFrom"/>, but only for what a method can change.</summary>
+    public string? ChangeFrom(InstanceState other) => SpellingUnlike(other) is not { } first ? null
+        : Values.Count == 0 || Values.Count != other.Values.Count ? first
+        : Values.All(other.Values.Contains) ? null
+        : FieldUnlike(other, name => Values.GetValueOrDefault(name) != other.Values.GetValueOrDefault(name)) ?? first;
+
+    /// <summary>Like <see cref="ChangeFrom"/>, but the same objects must be shared, too.</summary>
+    public string? SpellingUnlike(InstanceState other)
+    {
+        if (FieldUnlike(other, counts: _ => true) is { } field)
+            return field;
+        if (_timers != other._timers)
+            return $"the timers: {Contrast(_timers, other._timers)}";
+        return Content.SequenceEqual(other.Content)
+            ? null
+            : "the bytes of the snapshot, which must be equal for equal states";
+    }
+
+    private string? FieldUnlike(InstanceState other, Func<string, bool> counts)
     {
         foreach (var (own, theirs) in _fields.Zip(Class == other.Class ? other._fields : []))
         {
-            if (own.Text != theirs.Text && !ObjectShape.IsLeftOut(own.Field))
+            if (own.Text != theirs.Text && !ObjectShape.IsLeftOut(own.Field)
+                && counts($"the field {StoredNames.Of(own.Field)}"))
                 return $"the field {ObjectShape.NameOf(own.Field)}: {Contrast(own.Text, theirs.Text)}";
         }
 
-        if (_timers != other._timers)
-            return $"the timers: {Contrast(_timers, other._timers)}";
-        return Snapshot.AsSpan().SequenceEqual(other.Snapshot)
-            ? null
-            : "the bytes of the snapshot, which must be equal for equal states";
+        return null;
     }
 
     private bool HasSnapshotOf(InstanceState other) =>

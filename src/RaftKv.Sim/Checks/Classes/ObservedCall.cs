@@ -40,12 +40,19 @@ internal sealed record ObservedCall(CallOutcome Outcome, InstanceState State)
         return new ObservedCall(outcome, new InstanceState(instance, expected)) { Stop = stopMessage };
     }
 
+    /// <summary>Whether two results of a call are equal, apart from their <see cref="Spelling"/>.</summary>
+    public static bool HaveEqualValues(ReplicatedClass code, KvRequest call, in KvResult one, in KvResult other) =>
+        ClassHistory.AreEqual(one, other)
+        || (code.Find(call.Key) is { } method && ClassHistory.AreEqual(
+            method.OutcomeOf(one, code.Rules).Plain ?? one, method.OutcomeOf(other, code.Rules).Plain ?? other));
+
     /// <summary>Describes the first difference in the state or the result; null if there is none.</summary>
     public string? DifferenceFrom(ObservedCall other, KvRequest call)
     {
         if (State.DifferenceFrom(other.State) is { } difference)
             return difference;
-        return ClassHistory.AreEqual(Outcome.Result, other.Outcome.Result)
+        return HaveEqualValues(State.Class, call, Outcome.Result, other.Outcome.Result)
+            || (Outcome.Timers is not null && Outcome.Hash().Matches(other.Outcome.Hash()))
             ? null
             : $"the result: {InstanceState.Contrast(ResultText(call), other.ResultText(call))}";
     }

@@ -39,6 +39,6 @@ internal sealed class CheckedHistory(ScenarioRun run)
             let number = _numbers.GetValueOrDefault((call.Client, call.Call, call.Input))
             select new WrongCall($"c{call.Client}.{number}", call.Client, call.Input.Key);
         var reason = HistoryText.WithoutPadding(found.Sentence);
-        run.FailAtAnswer(found.At, new InvariantViolationException("linearizability", reason), calls);
+        run.Demands.FailAtAnswer(found.At, new InvariantViolationException("linearizability", reason), calls);
     }
 }

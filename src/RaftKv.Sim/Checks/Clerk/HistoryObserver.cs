@@ -84,7 +84,7 @@ internal sealed class HistoryObserver(
     /// The checker's model knows present values only. <see cref="Model"/> checks all other answers.
     /// </summary>
     private static bool IsInHistory(ClerkOperation operation) =>
-        !IsStale(operation) && !operation.Request.NeedsHistory;
+        !IsStale(operation) && operation.Request is { NeedsHistory: false, Range: not { KeysOnly: true } };
 
     /// <summary>The model has no leases, so it knows neither these keys nor their end.</summary>
     private static bool HasLeases(in KvResult result) => result.Page?.Items.Any(item => item.Lease != 0) ?? false;

@@ -7,7 +7,7 @@ namespace RaftKv.Sim.Checks;
 internal ref struct ReleasedCommand
 {
     /// <summary>The protocol version of the last release. Change this reader only together with this number.</summary>
-    public const int Protocol = 11;
+    public const int Protocol = 12;
 
     private const int HasOptions = 0x80;
 
@@ -61,7 +61,7 @@ internal ref struct ReleasedCommand
     private void Parts()
     {
         var parts = Number();
-        if (parts >= 1 << 6)
+        if (parts >= 1 << 7)
             throw Unknown($"the parts 0x{parts:x}");
         if ((parts & 1) != 0 && Number() is > 7 and var format)
             throw Unknown($"the record of format {format}");
@@ -73,6 +73,8 @@ internal ref struct ReleasedCommand
 
         if ((parts & 8) != 0)
             ClassStamp();
+        if ((parts & 64) != 0)
+            Number(); // the leader's clock
     }
 
     private void ClassStamp()

@@ -32,7 +32,10 @@ internal sealed class RequestResults(Situations situations)
         var content = Hash(result);
         if (index > known.Refused)
             throw Violation(command, $"runs at entry {index}, after the servers refused it at entry {known.Refused}");
-        if (known.Content != 0 && known.Content != content)
+        // The checks of a class compare the values in such results.
+        var mayDiffer = command.Operation == KvOperation.Call && result.Succeeded == known.Result.Succeeded
+            && result.Status == known.Result.Status && (Spelling.MayBeIn(result) || Spelling.MayBeIn(known.Result));
+        if (known.Content != 0 && known.Content != content && !mayDiffer)
             throw Violation(
                 command,
                 $"has the result '{Text(result)}' at entry {index}, and '{Text(known.Result)}' at entry {known.First}");

@@ -66,12 +66,20 @@ internal sealed class WatchCheck(
             : new(EtcdProperties.Progress, "it has not asked for progress, and needs none to resume", watch);
     }
 
-    /// <summary>Whether the watch has had no event of that revision, and only the reports of others follow.</summary>
+    /// <summary>
+    /// Whether the watch has had no event of that revision, could not resume without the report, and only the reports
+    /// of others follow.
+    /// </summary>
     private bool IsLastProgress(Watch watch, WatchResponse response) => response.Header.Revision > watch.LastEvent
+        && (WasCompacted(revision => revision > watch.ResumesAt) || MayHaveMissedCompaction(watch))
         && call.Responses.Select(each => (WatchResponse)each.Message)
             .SkipWhile(each => !ReferenceEquals(each, response)).Skip(1)
             .All(later => later is { Events.Count: 0, Created: false, Canceled: false, WatchId: not -1 }
                 && later.WatchId != response.WatchId);
+
+    /// <summary>A member that sends a watch away without stopping cannot know what the others have compacted.</summary>
+    private bool MayHaveMissedCompaction(Watch watch) => call.Error?.Text != "etcdserver: server stopped"
+        && (watch.Request is { StartRevision: > 0, RangeEnd.IsEmpty: true } || WasCompacted(_ => true));
 
     private Problem? Create(WatchResponse response)
     {
@@ -120,7 +128,7 @@ internal sealed class WatchCheck(
                 return Wrong($"the change is {CallText.Of([expected])}, not {CallText.Of([actual])}");
             watch.Due.Dequeue();
             watch.LastEvent = actual.Kv.ModRevision;
-            watch.Next = actual.Kv.ModRevision + 1;
+            watch.ResumesAt = watch.Next = actual.Kv.ModRevision + 1;
         }
 
         (_fragmented, watch.IsCurrent) = (response.Fragment ? watch : null, false);
@@ -204,6 +212,9 @@ internal sealed class WatchCheck(
 
         /// <summary>The revision of the last event, or the one before the start.</summary>
         public long LastEvent { get; set; } = start - 1;
+
+        /// <summary>Where etcd's Go client would resume if it got no progress.</summary>
+        public long ResumesAt { get; set; } = request.StartRevision > 0 ? start : start - 1;
 
         /// <summary>The missing changes of the revision <see cref="Read"/>.</summary>
         public Queue<Event> Due { get; } = [];

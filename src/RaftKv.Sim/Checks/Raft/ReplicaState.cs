@@ -10,6 +10,10 @@ internal readonly record struct ReplicaState(ulong Hash)
     private long Revision { get; init; }
     private int Sessions { get; init; }
     private long TimeMs { get; init; }
+    private long Commands { get; init; }
+
+    /// <summary>Whether the hash has a <see cref="Spelling"/>, in which sound servers of a class may differ.</summary>
+    private bool HasSpelling { get; init; }
 
     /// <summary>The state of a key-value store.</summary>
     public static ReplicaState Of(KvStateMachine machine) => new(machine.StateHash)
@@ -18,10 +22,18 @@ internal readonly record struct ReplicaState(ulong Hash)
         Revision = machine.Revision,
         Sessions = machine.SessionCount,
         TimeMs = machine.TimeMs,
+        Commands = machine.State.Class.Commands,
+        HasSpelling = machine.HasSpelling || machine.State.Class.Comparison.Results.HasDigestOfSnapshot,
     };
 
     /// <summary>The state of a machine that tells its hash only.</summary>
     public static implicit operator ReplicaState(ulong hash) => new(hash);
+
+    public bool Equals(ReplicaState other) => (Hash == other.Hash || HasSpelling || other.HasSpelling)
+        && (Entries, Revision, Sessions, TimeMs, Commands)
+            == (other.Entries, other.Revision, other.Sessions, other.TimeMs, other.Commands);
+
+    public override int GetHashCode() => (int)Revision;
 
     /// <summary>Names the parts that differ, with the numbers of this state first.</summary>
     public string DifferenceFrom(in ReplicaState other)

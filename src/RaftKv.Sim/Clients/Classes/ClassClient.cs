@@ -15,6 +15,9 @@ internal sealed class ClassClient : RepeatingFaults
 {
     private const int LargestCrowd = 3;
 
+    /// <summary>So many calls in a row draw from the same few idempotency keys.</summary>
+    private const int CallsPerKeys = 20;
+
     private readonly ScenarioRun _run;
     private readonly SimCluster _cluster;
     private readonly WorkloadSettings _settings;
@@ -46,6 +49,9 @@ internal sealed class ClassClient : RepeatingFaults
 
     /// <inheritdoc cref="ClassSettings.AsksFollowers"/>
     public bool AsksFollowers { get; init; }
+
+    /// <inheritdoc cref="ClassSettings.UsesKeys"/>
+    public bool UsesKeys { get; init; }
 
     /// <inheritdoc cref="ClassServers.TrySlowDown"/>
     public required Func<bool> TrySlowDown { get; init; }
@@ -91,6 +97,17 @@ internal sealed class ClassClient : RepeatingFaults
         });
     }
 
+    /// <summary>Makes the test's first command or its last query, instead of <see cref="Start"/>.</summary>
+    public void CallOnce(bool isQuery)
+    {
+        _host.Start();
+        _host.Post(async () =>
+        {
+            await CallAsync(Draw(isQuery ? _tested.Calls.Count - 1 : 0)!, ReadOptions.Default, incident: null);
+            Close();
+        });
+    }
+
     /// <summary>Repeats the test's first command and its last query, instead of <see cref="Start"/>.</summary>
     public void CallSteadily(AvailabilityCheck check)
     {
@@ -119,7 +136,7 @@ internal sealed class ClassClient : RepeatingFaults
         if (request is null || busyCallers >= _settings.CallersPerClerk || _cluster.DoClientsPause)
             return;
         if (!waits)
-            Post(request);
+            Post(UsesKeys && !request.IsReadOnly ? DrawKey(request) : request);
         else if (_open.Count - busyCallers < LargestCrowd)
             PostWaiters(request, WaitsInCrowds ? 1 + Choose.Choose("crowd", LargestCrowd) : 1);
 
@@ -186,6 +203,19 @@ internal sealed class ClassClient : RepeatingFaults
             _tested.Blame(_run, "the test can draw its calls", $"{failure}");
             return null;
         }
+    }
+
+    /// <summary>Repeats an earlier call of any client, or gives this one a key that may have other arguments.</summary>
+    private KvRequest DrawKey(KvRequest command)
+    {
+        var kind = Choose.Choose("idempotency key", 4);
+        if (kind < 2)
+            return command;
+        var earlier =
+            _history.Calls.Where(call => KeyedCalls.KeyOf(call.Request) is not null).TakeLast(CallsPerKeys).ToList();
+        return kind == 2 && earlier.Count > 0
+            ? earlier[Choose.Choose("repeated call", earlier.Count)].Request with { }
+            : KeyedCalls.Of(command, $"{_history.Calls.Count / CallsPerKeys}.{Choose.Choose("key", 2)}");
     }
 
     private ReadOptions DrawReads()

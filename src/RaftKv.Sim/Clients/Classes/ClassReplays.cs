@@ -104,7 +104,8 @@ internal sealed class ClassReplays(SimWorld world, SimCluster cluster, SeedConfi
         folder.Check!.Replayed(replayed.ConvertAll(step => step.Number));
         if (reached is null)
             return $"the replay does not come to command {running.Commands}";
-        if (reached.DifferenceFrom(CheckedClass.StateOf(server.StateMachine)) is { } difference)
+        if (ClassDrift.Undo(reached).DifferenceFrom(ClassDrift.Undo(CheckedClass.StateOf(server.StateMachine)))
+            is { } difference)
             return $"the replay and the server differ in {difference}";
         List<(LogIndex, long)> listed = [];
         var opaque = new ClassLog(files, new OpaqueClass(), warn: _ => { });

@@ -48,8 +48,8 @@ internal sealed class ClassServers : RepeatingFaults
         var heapBytesPerByte = RoomBytes == 0 ? 0 : new MemoryPolicy(MemoryLimitBytes).SmallStoreBytes / RoomBytes;
         _heaps = new ClassHeaps(run.World.Scheduler, heapBytesPerByte, GarbageBytes * heapBytesPerByte);
         Pauses = new VersionPauses(run.World, cluster.Situations);
-        if (configuration.Class is { Drifts: true })
-            Drift = new ClassDrift(run.World, cluster, configuration.ElectionTimeout);
+        if (configuration.Class is { } settings && (settings.Drifts || settings.DriftsAtEnd))
+            Drift = new ClassDrift(run.World, cluster, configuration.ElectionTimeout, settings.Drifts);
         var codes = tested.Older.Append(tested.Class);
         _releases = [.. codes.Select(code => new CheckedClass(code, checks, _heaps, Pauses, Drift))];
         _deployed = Math.Clamp(configuration.Class?.FirstRelease ?? 0, 0, _releases.Length - 1);

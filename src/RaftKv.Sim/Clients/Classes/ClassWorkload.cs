@@ -38,6 +38,8 @@ internal sealed class ClassWorkload : IWorkload
         _clocks.SetFirstClock();
         if (configuration.Class is { StartsAuto: true, WaitsForAllMembers: var waitsForAll })
             _autoStart = new AutoStart(run.World, cluster, waitsForAll);
+        if (configuration.Class is { ChangesRuntime: true })
+            _ = new ClassRuntimes(run.World, cluster);
         if (configuration.Class is { HasDashboard: true })
             _dashboard = new ClassDashboard(run.World, cluster, configuration.ElectionTimeout);
         // Calls wait outside the log for a version. Only another entry, such as a new session, makes the leader lag.
@@ -126,9 +128,12 @@ internal sealed class ClassWorkload : IWorkload
     public void Judge()
     {
         foreach (var history in _histories.TakeWhile(_ => _run.World.Failure is null))
-            history.Judge(history == _histories[^1] ? Latest : null);
+            history.Judge(history == _histories[^1] ? Latest : null, ClassDrift.Undo);
+        if (_run.World.Failure is null)
+            Servers.Drift?.RequireEqualStates();
         if (_run.World.Failure is null && _callWithoutRoom is { } at && _histories[^1].Calls[at].Result is not null)
             _run.Fail("a class stays within its memory", $"a full server has run {_histories[^1].Calls[at]}");
+        SeedChecks.Difference.Run(_run, _configuration, () => Servers.Drift!.DifferAndRepair(CallOnce));
         if (_run.World.Failure is null && _autoStart is not null)
             _run.Check(SeedChecks.EmptyDirectories.Name, _autoStart.CheckEmptyDirectories);
         SeedChecks.LastVersion.Run(_run, _configuration, Servers.DeployAtEnd);
@@ -139,6 +144,13 @@ internal sealed class ClassWorkload : IWorkload
         Operations = _histories.Sum(history => history.Calls.Count),
         UnknownOperations = _histories.Sum(one => one.Calls.Count(call => call is { Result: null, HasFailed: false })),
     };
+
+    private Func<bool> CallOnce(bool isQuery)
+    {
+        var client = AddClient(_configuration.Workload with { OperationTimeout = TimeSpan.Zero });
+        client.CallOnce(isQuery);
+        return () => client.IsClosed;
+    }
 
     private void BeginHistory()
     {
@@ -178,6 +190,7 @@ internal sealed class ClassWorkload : IWorkload
         {
             WaitsInCrowds = _configuration.Class is { WaitsInCrowds: true },
             AsksFollowers = _configuration.Class is { AsksFollowers: true } && _configuration.HasFixedMembers(),
+            UsesKeys = _configuration.Class?.UsesKeys ?? _tested.Class.Rules.KeyLifetimeMs > 0,
             TrySlowDown = Servers.TrySlowDown,
         });
         return _clients[^1];

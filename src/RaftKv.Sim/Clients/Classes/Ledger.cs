@@ -19,6 +19,9 @@ internal class Ledger
 
     private static readonly string?[] _notes = [null, "rent", "RENT", "\ud800"];
 
+    /// <summary>Accounts from before a server's snapshot share a copy of it, and later ones this list itself.</summary>
+    private static readonly IReadOnlyList<string> _currencies = ["EUR"];
+
     private readonly Dictionary<int, Account> _accounts = [];
     private readonly SortedDictionary<string, Account> _byNote = new(StringComparer.OrdinalIgnoreCase);
     private readonly HashSet<(int Account, bool IsDebit)> _kinds = [];
@@ -26,6 +29,11 @@ internal class Ledger
     private readonly SortedDictionary<Guid, long> _orders = [];
     private Carry? _carried;
     private long _bookings;
+
+    /// <summary>
+    /// No command reads or writes it, so <see cref="ClassDrift"/> can change it without changing a result.
+    /// </summary>
+    internal long Stray { get; set; }
 
     public static ClassUnderTest Test { get; } = Releases()
         .WithCall<Ledger>((ledger, draw) =>
@@ -136,6 +144,7 @@ internal class Ledger
     private sealed class NoteRefusedException : Exception;
 
     [ClassVersion(1)]
+    [IdempotencyKeys(seconds: 2)]
     private sealed class First : Ledger;
 
     /// <summary>Has new fields, a new command, and a new rule for an old command.</summary>
@@ -161,6 +170,7 @@ internal class Ledger
     }
 
     [ClassVersion(2)]
+    [IdempotencyKeys(seconds: 1)]
     private sealed class Second : WithFees
     {
         private Tariff _tariff;
@@ -182,6 +192,7 @@ internal class Ledger
 
     /// <summary>Removes an enum member, which clients go on sending, and which the state or a timer may hold.</summary>
     [ClassVersion(3)]
+    [IdempotencyKeys(seconds: 4)]
     private sealed class Third : WithFees
     {
         private Tariff _tariff;
@@ -205,6 +216,8 @@ internal class Ledger
     private sealed class Account
     {
         public long Balance { get; set; }
+
+        public IReadOnlyList<string> In { get; } = _currencies;
     }
 
     private sealed class Carry

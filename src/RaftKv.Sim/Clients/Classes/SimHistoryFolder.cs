@@ -60,7 +60,7 @@ internal sealed class SimHistoryFolder(DataFiles data, Func<bool> fails) : IHist
     }
 
     /// <summary>Each attempt to write ends the run.</summary>
-    private sealed class ReadOnlyFiles(string[] names, Func<string, byte[]> read) : IDisk
+    internal sealed class ReadOnlyFiles(string[] names, Func<string, byte[]> read) : IDisk
     {
         public ValueTask<IReadOnlyList<string>> ListAsync() => new([.. names.Order(StringComparer.Ordinal)]);
 

@@ -3,8 +3,10 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Etcd.Exit;
+using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Server;
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.Checks.Etcd;
 using RaftKv.Sim.Clients.Etcd;
 using RaftKv.Sim.Cluster;
@@ -165,6 +167,7 @@ internal sealed class PlainCluster : IEtcdPorts
         ClusterId = SimCluster.ClusterId,
         Address = machine.Address,
         Storage = new StorageOptions { SegmentBytes = 4096, SnapshotChunkBytes = 4096 },
+        KeyValue = new KvOptions { ValueMemory = AmpleMemoryOf(machine), Sizes = new() { HistoryBlockBytes = 256 } },
         Replica = new ReplicaOptions
         {
             Raft = new RaftOptions
@@ -176,6 +179,14 @@ internal sealed class PlainCluster : IEtcdPorts
             },
         },
     };
+
+    /// <summary>As in a real node, values may move to a scratch file, but have no need to.</summary>
+    private ValueMemory AmpleMemoryOf(Machine machine) => new(
+        long.MaxValue,
+        () => new TimedScratchFile(_world, machine, onRead: static () => { }, call => _world.Fail(
+            AvailabilityCheck.Property,
+            $"the event loop of {machine.Address} {call} its scratch file while the disk hangs, with ample memory")),
+        smallestBytes: 1);
 
     private ClientCall Open(IMessage request, int member, bool requiresLeader)
     {

@@ -38,9 +38,10 @@ internal static class PeerBeliefs
             return "is mistaken about whose connections it must keep";
 
         var traffic = node.Links.Traffic.Single(each => each.Peer == id);
-        return traffic is { SentBytes: > 0, ReceivedBytes: > 0 } && traffic.MemoryBytes == peer.Memory.LimitBytes
+        var limitBytes = node.Others.HeapLimit[id]?.Value;
+        return traffic is { SentBytes: > 0, ReceivedBytes: > 0 } && limitBytes == peer.Memory.LimitBytes
             ? null
             : $"counts {traffic.SentBytes} bytes to {id} and {traffic.ReceivedBytes} back, and takes its memory for "
-                + $"{traffic.MemoryBytes}";
+                + $"{limitBytes}";
     }
 }

@@ -18,7 +18,10 @@ internal static class ServerReports
         var timeout = server.Replica.Raft.Options.ElectionTimeout;
         var reported = status.Followers.Where(each => each.Silence < timeout)
             .Select(each => each with { Silence = TimeSpan.Zero }).OrderBy(each => each.Id);
-        if (status.Faults.Count > 0 || !reported.SequenceEqual(followers.Select(id => new FollowerStatus(id))))
+        // A store that its clients have filled stays full. Full disks get their space back.
+        var fullStore = server.Node.Health is { StoresOnFullDisks: 0 } health ? health.WhyStoreIsFull : null;
+        var hasFault = status.Faults.Any(fault => fault != fullStore);
+        if (hasFault || !reported.SequenceEqual(followers.Select(id => new FollowerStatus(id))))
             return $"{status.Id} reports {string.Join(", ", status.Faults.Concat<object>(status.Followers))}";
         return server.Replica.Raft.Followers.FirstOrDefault(
             each => !each.IsRemoved && each.Condition != NoticeKind.FollowerReplicates) is { } blamed

@@ -7,7 +7,7 @@ import {drawBands, drawChecks, drawLogs, drawStory, setText, showTips} from './p
 import {connectClient, drawActions, offerNewValue} from './actions.js';
 import {drawGuide} from './guide.js';
 import {drawDetails} from './details.js';
-import {readAddress, writeAddress} from './address.js';
+import {beginAddress, ownsAddress, readAddress, takeAddress, writeAddress} from './address.js';
 import {commandFor, fetchRun, firstRun, isRecorded, post} from './simulator.js';
 import {listenToKeys} from './keyboard.js';
 
@@ -60,7 +60,7 @@ function inTurn(request) {
 }
 
 function keepAddress() {
-  if (player.run && !openRequests) writeAddress(player);
+  if (player.run && !openRequests) writeAddress(player, user);
 }
 
 async function load(request) {
@@ -74,7 +74,8 @@ function notify(text, className = '') {
 
 // Opens a lesson by its name, or the run of the command line.
 function open(lesson) {
-  inTurn(() => begin(lesson));
+  keepAddress();
+  inTurn(() => begin(lesson).then(beginAddress));
 }
 
 async function begin(name) {
@@ -105,7 +106,9 @@ function offerRuns(chosen) {
 }
 
 async function openAddress() {
-  const {lesson, origin, at, duration, actions, names} = readAddress();
+  const {hash} = location;
+  takeAddress(null);
+  const {lesson, origin, server, at, duration, actions, names} = readAddress(hash);
   await begin(lesson || firstRun);
   if (origin && (origin !== player.run.origin || (!actions && player.run.actions.length))) await begin(origin);
   const {run} = player;
@@ -120,6 +123,8 @@ async function openAddress() {
     throw new Error('This is not the run that the address names. Open the address in raftkv-sim play of the same '
       + 'build, with the same file.');
   }
+  choose(server);
+  takeAddress(hash);
 }
 
 const durationAfter = time => Math.min(time + 4 * second, player.run.longestDuration);
@@ -157,6 +162,7 @@ async function add(action) {
   const at = Math.floor(player.now) + 1;
   const earlier = run.actions.filter(each => each.at < at);
   await load({lesson, actions: [...earlier, {...action, at}], duration: durationAfter(at)});
+  if (!ownsAddress()) beginAddress();
   player.now = at;
   player.isPlaying ||= mayMoveByItself();
   leaveLesson();
@@ -296,9 +302,8 @@ byId('save').onclick = save;
 byId('slider').oninput = () => goTo(Number(byId('slider').value));
 byId('speed').onchange = () => player.hasChosenSpeed = true;
 byId('unfold').onchange = draw;
-// On a phone, the details are below the logs.
-byId('stage').onclick = ({target}) =>
-  target.closest('.server, .flight') && byId('details').scrollIntoView({block: 'nearest'});
+// On a phone, the details are below the logs. A chosen server stays in view, because an action on it follows.
+byId('stage').onclick = ({target}) => target.closest('.flight') && byId('details').scrollIntoView({block: 'nearest'});
 byId('actions').hidden = isRecorded;
 byId('save').hidden = isRecorded;
 byId('recorded').hidden = !isRecorded;
