@@ -11,12 +11,15 @@ namespace RaftKv.Extensions;
 /// </summary>
 /// <remarks>
 /// A value begins with 8 bytes: its absolute expiration in milliseconds since 1970, or 0 if it has no lease.
-/// This format has no room to say that an entry does not slide. An even id
-/// of its lease says that, because the store itself chooses only odd ones.
+/// The id of its lease says how it ends, because a refresh reads no value. An odd id slides, and an even one does not.
+/// An odd one with the <see cref="EndMark"/> slides up to an absolute expiration. The store chooses only odd ids.
 /// </remarks>
 internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider clock) : IDistributedCache
 {
     private const int HeaderBytes = sizeof(long);
+
+    /// <summary>If the store chooses an id with these bits, a refresh only reads a value in vain.</summary>
+    private const long EndMark = 0x7FFF_0000_0000_0001;
 
     /// <summary>The end of a scan for one key is a byte longer than the key.</summary>
     private static readonly int _longestKey = KvLimits.Default.MaxKeyBytes - 1;
@@ -33,16 +36,20 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         if (end != 0 && end <= clock.GetUtcNow().ToUnixTimeMilliseconds())
             return null;
         if (end != 0 && long.IsOddInteger(entry.Lease))
-            await WaitAsync(WriteAsync(KvRequest.RenewLease(entry.Lease), token), token).OnLoopOrPool();
+            await WaitAsync(SlideAsync(entry, end, token), token).OnLoopOrPool();
         return entry.Value[HeaderBytes..].ToArray();
     }
 
-    /// <remarks>It reads no value. An entry beyond its absolute expiration keeps its lease, but is hidden.</remarks>
+    /// <remarks>It reads the value only if that has an absolute expiration, too.</remarks>
     public async Task RefreshAsync(string key, CancellationToken token = default)
     {
         var range = KvScan.Of(KeyOf(key)) with { KeysOnly = true };
         var found = await ExecuteAsync(KvRequest.Scan(range), token).OnLoopOrPool();
-        if (EntryOf(found) is { } entry && long.IsOddInteger(entry.Lease))
+        if (EntryOf(found) is not { } entry || long.IsEvenInteger(entry.Lease))
+            return;
+        if (SlidesToEnd(entry.Lease))
+            await GetAsync(key, token).OnLoopOrPool();
+        else
             await WaitAsync(WriteAsync(KvRequest.RenewLease(entry.Lease), token), token).OnLoopOrPool();
     }
 
@@ -63,7 +70,7 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         var life = new[] { absolute, sliding }.Min();
         var end = life is null ? 0 : (now + absolute)?.ToUnixTimeMilliseconds() ?? long.MaxValue;
         BinaryPrimitives.WriteInt64LittleEndian(stored, end);
-        var id = sliding is null ? 2 * Random.Shared.NextInt64(1, long.MaxValue / 2) : 0;
+        var id = sliding is null || absolute <= sliding ? NewFixedId() : absolute is null ? 0 : NewFixedId() | EndMark;
         var put = KvRequest.Put(KeyOf(key), stored);
         var grant = life is { } time ? Clerk.GrantRequestFor(put.Key, time, id) : null;
         await WaitAsync(ReplaceAsync(put, grant, token), token).OnLoopOrPool();
@@ -82,6 +89,10 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
     public void Remove(string key) => clerk.Block(() => RemoveAsync(key));
 
     private static TimeSpan? Finite(TimeSpan? life) => life > _longestLife ? null : life;
+
+    private static long NewFixedId() => 2 * Random.Shared.NextInt64(1, long.MaxValue / 2);
+
+    private static bool SlidesToEnd(long lease) => (lease & EndMark) == EndMark;
 
     private static KvItem? EntryOf(KvResult scan) => scan.Page!.Items is [var entry] ? entry : null;
 
@@ -104,6 +115,29 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
         catch (Exception)
         {
             // The caller gets the first failure, or has stopped waiting.
+        }
+    }
+
+    /// <summary>Renews a lease. If that outlasts the absolute expiration, the entry gets one that ends then.</summary>
+    private async Task SlideAsync(KvItem entry, long endMs, CancellationToken token)
+    {
+        var renewed = await WriteAsync(KvRequest.RenewLease(entry.Lease), token).OnLoopOrPool();
+        var leftMs = Math.Max(1, endMs - clock.GetUtcNow().ToUnixTimeMilliseconds());
+        if (!SlidesToEnd(entry.Lease) || renewed.Leases is not [var lease] || lease.Ttl.TotalMilliseconds <= leftMs)
+            return;
+        try
+        {
+            var grant = Clerk.GrantRequestFor(entry.Key, TimeSpan.FromMilliseconds(leftMs), NewFixedId());
+            var last = (await WriteAsync(grant, CancellationToken.None).OnLoopOrPool()).Leases![0].Id;
+            var move = new KvTransaction(
+                [new KvCompare(entry.Key, null) { Target = KvTarget.Lease, Number = entry.Lease }],
+                [new KvRequest(KvOperation.Put, entry.Key) { KeepValue = true, Lease = last }], []);
+            var moved = await WriteAsync(KvRequest.Transact(move), CancellationToken.None).OnLoopOrPool();
+            await RevokeAsync(moved.Succeeded ? entry.Lease : last).OnLoopOrPool();
+        }
+        catch (ClerkException)
+        {
+            // The store may be full. Readers still obey the end, and nobody renews either lease after it.
         }
     }
 
@@ -135,7 +169,8 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
     private async Task DeleteAsync(KvKey key, CancellationToken token)
     {
         var found = await FindAsync(key, token).OnLoopOrPool();
-        if (EntryOf(found) is { Lease: not 0 } entry)
+        // A reader may move an entry that slides to its end to another lease meanwhile.
+        if (EntryOf(found) is { Lease: not 0 } entry && !SlidesToEnd(entry.Lease))
             await WriteAsync(KvRequest.RevokeLease(entry.Lease), token).OnLoopOrPool();
         else if (await WriteAsync(KvRequest.Delete(key), token).OnLoopOrPool() is { Succeeded: true } deleted)
             await RevokeReplacedAsync(key, found, deleted).OnLoopOrPool();
@@ -193,9 +228,9 @@ internal sealed class RaftKvCache(IClerk clerk, string prefix, TimeProvider cloc
 
     private ValueTask<KvResult> FindAsync(KvKey key, CancellationToken token) => ReadAsync(KvScan.Of(key), token);
 
-    /// <summary>Reads for a write. A stale read would miss the newest lease.</summary>
+    /// <summary>Reads for a write, without the value. A stale read would miss the newest lease.</summary>
     private ValueTask<KvResult> ReadAsync(KvScan range, CancellationToken token) =>
-        ExecuteAsync(KvRequest.Scan(range), token, ReadOptions.Default);
+        ExecuteAsync(KvRequest.Scan(range with { KeysOnly = true }), token, ReadOptions.Default);
 
     /// <summary>Sends a write unless the caller has canceled, and then waits for its result in any case.</summary>
     private async Task<KvResult> WriteAsync(KvRequest write, CancellationToken token)

@@ -11,6 +11,8 @@ namespace RaftKv.Extensions;
 /// <summary>Registers a RaftKv store and what a program uses it for.</summary>
 public static class RaftKvServices
 {
+    internal static readonly TimeSpan CheckTimeout = TimeSpan.FromSeconds(5);
+
     /// <summary>
     /// Registers one <see cref="Clerk"/> for the whole program, also as <see cref="IClerk"/>, unless there is one. It
     /// connects on its first operation.
@@ -27,6 +29,7 @@ public static class RaftKvServices
     {
         ArgumentNullException.ThrowIfNull(options);
         options.Validate();
+        ClerkOfOnlyClass.Withdraw(services);
         services.TryAddSingleton(provider => Connect(options, provider));
         services.TryAddSingleton<IClerk>(provider => provider.GetRequiredService<Clerk>());
         return services;
@@ -42,8 +45,7 @@ public static class RaftKvServices
     {
         ArgumentNullException.ThrowIfNull(prefix);
         services.AddSingleton<IDistributedCache>(provider => new RaftKvCache(
-            provider.GetService<Clerk>() ?? provider.GetRequiredService<IClerk>(), prefix,
-            provider.GetService<TimeProvider>() ?? TimeProvider.System));
+            ClerkOfOnlyClass.Resolve(provider), prefix, provider.GetService<TimeProvider>() ?? TimeProvider.System));
         return services;
     }
 
@@ -60,7 +62,7 @@ public static class RaftKvServices
         this IHealthChecksBuilder checks, string name = "raftkv", TimeSpan? timeout = null,
         HealthStatus? failureStatus = null, IEnumerable<string>? tags = null) =>
         checks.AddTypeActivatedCheck<RaftKvHealthCheck>(
-            name, failureStatus, tags ?? [], args: [timeout ?? TimeSpan.FromSeconds(5)]);
+            name, failureStatus, tags ?? [], args: [timeout ?? CheckTimeout]);
 
     /// <summary>Adds the check with the default failure status, and without tags.</summary>
     public static IHealthChecksBuilder AddRaftKv(this IHealthChecksBuilder checks, string name, TimeSpan? timeout) =>
@@ -76,7 +78,7 @@ public static class RaftKvServices
         return clerk;
     }
 
-    private static Clerk Connect(ClerkOptions options, IServiceProvider services)
+    internal static Clerk Connect(ClerkOptions options, IServiceProvider services)
     {
         var logging = services.GetService<ILoggerFactory>();
         // The configuration was built before the host had a logger.

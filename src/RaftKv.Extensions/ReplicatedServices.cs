@@ -18,7 +18,8 @@ public static class ReplicatedServices
     /// </summary>
     /// <remarks>
     /// The client's <see cref="Clerk"/> is a keyed service with the key <c>typeof(T)</c>, for locks and keys. It has
-    /// the server's addresses, cluster id and certificates. The host disposes it.
+    /// the server's addresses, cluster id and certificates. The host disposes it. In a program without another class
+    /// or Clerk, it is also the service without a key, so that the cache and the health check use it.
     /// </remarks>
     /// <typeparam name="T">The class. Its public methods are its commands and its queries.</typeparam>
     /// <param name="services">The services of a host.</param>
@@ -52,6 +53,7 @@ public static class ReplicatedServices
             services, key: typeof(T), own,
             provider => new ClassRole(ServerSetup.Read(section, content, provider), provider));
         services.AddKeyedSingleton(typeof(T), (provider, _) => RaftKvServices.ForContainer(ClerkOf(provider)));
+        ClerkOfOnlyClass.Offer(services, typeof(T));
         services.AddSingleton(provider => new ReplicatedClient<T>(ClerkOf(provider))
         {
             LocalServer = ServersOf(hostOf(provider).Role),

@@ -32,6 +32,7 @@ public static class ServerServices
     public static IServiceCollection AddRaftKvServer(this IServiceCollection services, IConfiguration configuration)
     {
         ArgumentNullException.ThrowIfNull(configuration);
+        ClerkOfOnlyClass.Withdraw(services);
         if (Has<Clerk>(services))
             throw new InvalidOperationException(
                 "The program has a Clerk already. AddRaftKvServer registers its own, so call it only once, and without "

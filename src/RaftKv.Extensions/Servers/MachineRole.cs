@@ -19,6 +19,8 @@ internal sealed class MachineRole<TResult>(
 
     public override string Name => $"the state machine {section}";
 
+    public override bool RunsUserCode => true;
+
     /// <summary>A recovery releases its own machines. It must never save one that is disposed.</summary>
     public override bool NeedsRelease => Options.Start != ServerStart.RecoverWithDataLoss;
 

@@ -91,7 +91,7 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
         {
             try
             {
-                await StopNodeAsync().ConfigureAwait(false);
+                await StopNodeAsync(cancellationToken).ConfigureAwait(false);
             }
             finally
             {
@@ -171,14 +171,7 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
         var plan = Options.Start == ServerStart.Auto
             ? MemberPlan.OfClass(Server.Replica.Raft.Id, members) with { WaitsForAll = Options.WaitForAllMembers }
             : null;
-        var node = Role.Complete(
-            new StoreNodeOptions(Server, Options.DataDirectory, Fail)
-            {
-                Members = members,
-                Plan = plan,
-                IsHosted = true,
-            },
-            platform);
+        var node = Role.Complete(NodeOptions() with { Members = members, Plan = plan }, platform);
         if (Options.Start == ServerStart.Init)
             await FoundAsync(node, platform.Disk);
         if (plan is null)
@@ -196,6 +189,12 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
             await starting;
         WaitForCluster(starting, platform);
     }
+
+    private StoreNodeOptions NodeOptions() => new(Server, Options.DataDirectory, Fail)
+    {
+        IsHosted = true,
+        Runtime = Role.RunsUserCode ? Options.Runtime() : null,
+    };
 
     private async Task<IMemberNode> StartNodeAsync(StoreNodeOptions options, NodePlatform platform)
     {
@@ -242,19 +241,25 @@ internal sealed partial class ServerHost(ServerRole role, IHostApplicationLifeti
 
     private async Task RecoverAsync(NodePlatform platform)
     {
+        await RuntimeGuard.OpenAsync(NodeOptions(), platform.Disk, Role.Log);
         var server = await ServerRecovery.WithStoredIdAsync(Server, platform.Disk);
         await Role.RecoverAsync(new ServerRecovery(server, platform, Role.Log), platform);
         lifetime.ApplicationStarted.Register(lifetime.StopApplication);
     }
 
-    private async Task StopNodeAsync()
+    private async Task StopNodeAsync(CancellationToken cancellationToken)
     {
         // A port that is still opening would stay open.
         if (_opening is { } opening)
-            await opening.WaitAsync(StopTimeout).ConfigureAwait(Quietly);
+            await opening.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(Quietly);
         await Role.CloseAsync(hasFailed: _fault.Task.IsCompleted).ConfigureAwait(false);
-        if (_node is { } node && !_fault.Task.IsCompleted)
-            await OnLoopAsync(_ => node.StopAsync()).WaitAsync(StopTimeout).ConfigureAwait(false);
+        if (_node is not { } node || _fault.Task.IsCompleted)
+            return;
+        var stopping = OnLoopAsync(_ => node.StopAsync());
+        // A large state takes its time, for which the host's ShutdownTimeout is the limit.
+        if (Options.SnapshotAtStop)
+            await stopping.WaitAsync(cancellationToken).ConfigureAwait(Quietly);
+        await stopping.WaitAsync(StopTimeout, CancellationToken.None).ConfigureAwait(false);
     }
 
     /// <summary>Waits for a call of the user's code while the host has time left, and at least for a timeout.</summary>

@@ -6,6 +6,7 @@ using RaftKv.Hosting.Nodes;
 using RaftKv.Hosting.Sockets;
 using RaftKv.KeyValue;
 using RaftKv.Server;
+using RaftKv.Startup;
 using RaftKv.Storage;
 
 namespace RaftKv.Extensions;
@@ -71,6 +72,12 @@ internal sealed class ServerHostOptions : ServerSettings
     /// <inheritdoc cref="ReplicaOptions.AcceptRefusedThroughEntry"/>
     public long AcceptRefusedThroughEntry { get; set; }
 
+    /// <inheritdoc cref="RuntimeOptions.Accepted"/>
+    public int AcceptRuntime { get; set; }
+
+    /// <inheritdoc cref="RuntimeOptions.SnapshotsAtStop"/>
+    public bool SnapshotAtStop { get; set; }
+
     /// <summary>All problems of the settings of a server.</summary>
     /// <param name="content">What the server replicates.</param>
     /// <param name="isSet">Whether the user has given a setting.</param>
@@ -96,6 +103,14 @@ internal sealed class ServerHostOptions : ServerSettings
         return server;
     }
 
+    /// <summary>The runtime of this process, and what the directory shows of its last one.</summary>
+    public RuntimeOptions Runtime() => new(Environment.Version.Major)
+    {
+        Accepted = AcceptRuntime,
+        SnapshotsAtStop = SnapshotAtStop,
+        HasMarkOfRelease13 = new SegmentLinks(DataPaths.Open(DataDirectory).Log).HaveLog,
+    };
+
     /// <summary>Hosts have always accepted any positive id and times, as far as the library does.</summary>
     protected override IEnumerable<SettingProblem> ProblemsOf(PropertyInfo setting) =>
         setting.Name is nameof(Id) or nameof(ElectionTimeoutMs) or nameof(HeartbeatIntervalMs)
@@ -117,6 +132,8 @@ internal sealed class ServerHostOptions : ServerSettings
             yield return problem;
         if (MaxLogMegabytes < 0)
             yield return new(nameof(MaxLogMegabytes), $"must not be negative, but is {MaxLogMegabytes}.");
+        if (AcceptRuntime < 0)
+            yield return new(nameof(AcceptRuntime), $"must be a major version of .NET, but is {AcceptRuntime}.");
         var least = (int)Math.Ceiling(LeastHistorySegments * (double)SegmentBytes / (1 << 20));
         if (KeepHistoryMegabytes != 0 && KeepHistoryMegabytes < least)
             yield return new(
@@ -140,6 +157,10 @@ internal sealed class ServerHostOptions : ServerSettings
             yield return ofClasses;
         if (content.HasStore && AcceptRefusedThroughEntry != 0)
             yield return new(nameof(AcceptRefusedThroughEntry), "applies only to a state machine. Leave it out.");
+        if (content is { HasStore: true, Class: null } && (AcceptRuntime != 0 || SnapshotAtStop))
+            yield return new(
+                SnapshotAtStop ? nameof(SnapshotAtStop) : nameof(AcceptRuntime),
+                "applies only to a class or a state machine. A store starts under any runtime. Leave it out.");
         if (KeepShadow && content.Class is { Newest.Number: 0 } unversioned)
             yield return new(nameof(KeepShadow), $"needs a version. Give {unversioned.Name} [ClassVersion(1)].");
         foreach (var setting in _ofStore.Where(setting => !content.HasStore && isSet(setting)))

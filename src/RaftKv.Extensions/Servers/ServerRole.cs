@@ -22,6 +22,9 @@ internal abstract class ServerRole(ServerSetup setup, IServiceProvider services)
     /// <summary>Whether <see cref="ReleaseAsync"/> has anything to do.</summary>
     public virtual bool NeedsRelease => false;
 
+    /// <summary>Whether the commands run the user's code, whose results may depend on the runtime.</summary>
+    public abstract bool RunsUserCode { get; }
+
     /// <summary>Prepares the stop on the loop, while the host's other services still run. It may be absent.</summary>
     public virtual Func<Task>? Leave => null;
 

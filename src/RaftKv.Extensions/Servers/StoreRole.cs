@@ -34,6 +34,8 @@ internal class StoreRole : ServerRole
 
     public override string Name => "the store";
 
+    public override bool RunsUserCode => Server.KeyValue.Class is not null;
+
     /// <summary>The program's own client. Other clusters than that of its server refuse it.</summary>
     public Clerk Clerk { get; }
 
