@@ -90,15 +90,11 @@ internal sealed class TestedNode : IDisposable
     public async Task InitAsync(string? backup)
     {
         string[] command = backup is null ? ["init"] : ["snapshot", "restore", backup];
-        var start = new ProcessStartInfo(_program[0], [.. _program.Skip(1), .. command, "--config", _configFile])
-        {
-            RedirectStandardOutput = true,
-        };
-        using var process = Process.Start(start)!;
-        Write(await process.StandardOutput.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        if (process.ExitCode != 0)
-            throw new IOException($"{string.Join(' ', command)} of n{Id} ended with exit code {process.ExitCode}.");
+        var result = await Process.RunAndCaptureTextAsync(
+            _program[0], [.. _program.Skip(1), .. command, "--config", _configFile]);
+        Write(result.StandardOutput + result.StandardError);
+        if (result.ExitStatus.ExitCode is not 0 and var code)
+            throw new IOException($"{string.Join(' ', command)} of n{Id} ended with exit code {code}.");
     }
 
     /// <summary>Lets it run another build from its next start on.</summary>
@@ -121,7 +117,7 @@ internal sealed class TestedNode : IDisposable
     {
         MayEnd = true;
         if (IsRunning)
-            await SignalAsync("KILL");
+            await _process!.KillAsync();
         await _ended;
     }
 
@@ -160,12 +156,6 @@ internal sealed class TestedNode : IDisposable
 
     private static IReadOnlyList<string> ProgramOf(string? olderBuild) =>
         olderBuild is null ? NodeProcess.Program : ["dotnet", Path.Combine(olderBuild, "RaftKv.Node.dll")];
-
-    private async Task SignalAsync(string signal)
-    {
-        using var kill = Process.Start("kill", ["-s", signal, $"{_process!.Id}"]);
-        await kill.WaitForExitAsync();
-    }
 
     private async Task WatchAsync(NodeProcess process)
     {

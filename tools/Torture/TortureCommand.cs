@@ -1,5 +1,6 @@
 using System.CommandLine;
 using RaftKv.Fixtures.Processes;
+using RaftKv.Torture.Drills;
 using RaftKv.Torture.Loads;
 using RaftKv.Torture.Soak;
 
@@ -43,7 +44,7 @@ internal static class TortureCommand
         {
             minutes, seed, electionTimeout, olderBuild, noRollback, leaseReads,
             SoakCommands.Soak(output), SoakCommands.LargeStore(output),
-            LoadCommands.Loads(output), LoadCommands.Turns(output),
+            LoadCommands.Loads(output), LoadCommands.Turns(output), new DrillCommand(output),
         };
         command.SetAction((parsed, cancellationToken) => RunAsync(
             TimeSpan.FromMinutes(parsed.GetValue(minutes)), parsed.GetValue(seed), parsed.GetValue(electionTimeout),

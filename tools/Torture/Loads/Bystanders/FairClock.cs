@@ -36,7 +36,8 @@ internal sealed class FairClock(params int[] processIds)
         _lastTick = Stopwatch.GetTimestamp();
     }
 
-    private static Dictionary<string, TimeSpan> ReadStarvedTimes(int[] processIds) => processIds.Distinct()
+    /// <summary>The time for which each thread has waited for a processor.</summary>
+    public static Dictionary<string, TimeSpan> ReadStarvedTimes(int[] processIds) => processIds.Distinct()
         .Select(id => $"/proc/{id}/task").Where(Directory.Exists).SelectMany(Directory.GetDirectories)
         .ToDictionary(thread => thread, ReadStarvedTime);
 
