@@ -1,4 +1,3 @@
-using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using RaftKv.Extensions;
 
@@ -10,8 +9,8 @@ internal static class Cache
     public static async Task RunAsync(string[] args)
     {
         var builder = Host.CreateApplicationBuilder(args);
-        builder.Services.AddRaftKv("127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003").AddRaftKvCache();
-        builder.Services.AddHealthChecks().AddRaftKv();
+        builder.AddRaftKvClient("store");
+        builder.Services.AddRaftKvCache();
         await builder.Build().RunAsync();
     }
 }

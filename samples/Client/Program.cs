@@ -1,5 +1,10 @@
 using Samples;
 
+// The samples with a host find the store of `raftkv cluster`, unless this is set.
+const string Store = "ConnectionStrings__store";
+if (Environment.GetEnvironmentVariable(Store) is null)
+    Environment.SetEnvironmentVariable(Store, "127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003");
+
 return await Menu.RunAsync(args, new()
 {
     [nameof(Greeting)] = Greeting.RunAsync,

@@ -11,11 +11,10 @@ internal static class SingleInstance
 {
     public static async Task RunAsync(string[] args)
     {
-        const string Store = "127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003";
         var builder = WebApplication.CreateBuilder(args);
-        builder.Configuration.AddRaftKv(Store, "config/shop/");
-        builder.Services.AddRaftKv(Store).AddRaftKvCache().AddHostedService<Reminders>();
-        builder.Services.AddHealthChecks().AddRaftKv();
+        builder.AddRaftKvClient("store");
+        builder.Configuration.AddRaftKv(builder.Configuration.GetRaftKvOptions("store"), "config/shop/");
+        builder.Services.AddRaftKvCache().AddHostedService<Reminders>();
 
         var app = builder.Build();
         app.MapHealthChecks("/health");

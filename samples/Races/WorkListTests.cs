@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using RaftKv.Linearizability;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Samples;
 

@@ -35,7 +35,7 @@ public sealed class ConfigurationTests
     public void Only_a_configuration_with_notes_has_the_new_format_and_it_stays_within_the_limit()
     {
         var plain = new Configuration(_members);
-        var change = new MemberChange(MemberChange.Annotate, _members[0].Id);
+        var change = new MemberChange(MemberChangeKind.Annotate, _members[0].Id);
 
         Assert.Null(ConfigurationChange.Begin(plain, [change with { Note = "é" }], out var noted));
 

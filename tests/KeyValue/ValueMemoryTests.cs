@@ -1,4 +1,5 @@
 using RaftKv.CoreRigs;
+using RaftKv.Scheduling;
 using Xunit;
 
 namespace RaftKv.KeyValue.Tests;
@@ -8,7 +9,6 @@ public sealed class ValueMemoryTests
 {
     private const int MaxBytes = 100_000;
     private const int ManyKeys = 8_000;
-    private const int WarmBytes = 2 << 20;
 
     private readonly List<ArrayFile> _files = [];
     private readonly ValueMemory _memory;
@@ -241,34 +241,19 @@ public sealed class ValueMemoryTests
     }
 
     [Fact]
-    public void Old_history_leaves_a_memory_that_is_not_full_and_no_snapshot_brings_it_back()
+    public void A_long_history_touches_no_disk_while_the_memory_has_space()
     {
-        var (state, memory) = WithLongHistory(ampleDiskBytes: 1L << 40);
-        Assert.InRange(memory.Bytes, 0, WarmBytes);
+        var (state, memory) = WithLongHistory();
 
-        KvRig.Write(new KvSnapshotCut(state, isChanges: true));
-        KvRig.Write(new KvSnapshotCut(state, isChanges: false));
-
-        Assert.InRange(memory.Bytes, 0, WarmBytes);
-    }
-
-    [Theory]
-    [InlineData(0)]
-    [InlineData(16_000_000)]
-    public void Old_history_takes_at_most_a_sixteenth_of_an_ample_disk(long ampleDiskBytes)
-    {
-        var (state, memory) = WithLongHistory(ampleDiskBytes);
-
-        var part = ampleDiskBytes / 16;
-        Assert.InRange(state.Scratch!.Bytes, part, part == 0 ? 0 : part + state.Sizes.HistoryBlockBytes);
-        state.Close();
-        Assert.Equal(0, memory.ScratchBytes);
+        Assert.Empty(_files);
+        Assert.InRange(memory.Bytes, state.History.Bytes - state.Sizes.HistoryBlockBytes, long.MaxValue);
     }
 
     [Fact]
     public void A_walk_through_the_past_reads_each_block_once_if_the_memory_has_space()
     {
-        var (state, _) = WithLongHistory(ampleDiskBytes: 1L << 40);
+        var (state, memory) = WithLongHistory();
+        MoveMostToDisk(memory);
         var position = state.History.FirstOf(2 + ManyKeys);
 
         for (var key = 0; key < ManyKeys; key++)
@@ -278,48 +263,31 @@ public sealed class ValueMemoryTests
     }
 
     [Fact]
-    public void A_long_history_reuses_the_memory_of_its_old_blocks()
+    public void No_snapshot_brings_old_history_back_into_the_memory()
     {
-        var (state, _) = WithLongHistory(ampleDiskBytes: 1L << 40);
-        // Compacted blocks leave their space in the file, which need not grow then.
-        state.Compact(state.Revision);
-        state.Unsaved.Restart();
-        state.DropCompacted(long.MaxValue);
-        var before = GC.GetAllocatedBytesForCurrentThread();
+        var (state, memory) = WithLongHistory();
+        MoveMostToDisk(memory);
+        var before = memory.Bytes;
 
-        Overwrite(state, times: ManyKeys);
+        KvRig.Write(new KvSnapshotCut(state, isChanges: true));
+        KvRig.Write(new KvSnapshotCut(state, isChanges: false));
 
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, state.History.Bytes / 2);
+        Assert.InRange(before, 0, state.History.Bytes / 4);
+        Assert.InRange(memory.Bytes, 0, before + state.Sizes.HistoryBlockBytes);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public void A_reader_keeps_its_record_when_the_block_moves_to_the_disk(bool isCut)
+    /// <summary>Lets another use take the whole memory for a moment.</summary>
+    private static void MoveMostToDisk(ValueMemory memory)
     {
-        var (state, _) = WithLongHistory(ampleDiskBytes: 1L << 40);
-        using var cut = state.History.Cut(state.History.Newest);
-        var record = isCut && cut.MoveNext() ? cut.Current.Bytes : state.History.Read(state.History.Newest).Bytes;
-        var expected = record.ToArray();
-
-        Overwrite(state, times: ManyKeys);
-
-        Assert.Equal(expected, record.ToArray());
+        memory.Account.Add(MemoryUse.Connections, memory.Account.LimitBytes);
+        memory.EvictFor();
+        memory.Account.Add(MemoryUse.Connections, -memory.Account.LimitBytes);
     }
 
-    private static void Overwrite(KvState state, int times)
+    /// <summary>Writes each key twice, in scattered order, in an ample memory.</summary>
+    private (KvState State, ValueMemory Memory) WithLongHistory()
     {
-        KvKey key = "0000";
-        var value = Value(1, 900);
-        for (var write = 0; write < times; write++, state.Revision++)
-            state.Write(key, state.Store.Find(key), value, KvChange.Replace, 0);
-    }
-
-    /// <summary>Writes each key twice, in scattered order, in a memory without a limit.</summary>
-    private (KvState State, ValueMemory Memory) WithLongHistory(long ampleDiskBytes)
-    {
-        _files.Add(new ArrayFile());
-        var memory = new ValueMemory(long.MaxValue, () => _files[0]) { AmpleDiskBytes = () => ampleDiskBytes };
+        var memory = new ValueMemory(long.MaxValue, CreateFile) { Account = new MemoryAccount(32 << 20) };
         var state = new KvState(new KvOptions { ValueMemory = memory });
         state.BeginHistory();
         state.Unsaved.Restart();
@@ -331,6 +299,12 @@ public sealed class ValueMemoryTests
         }
 
         return (state, memory);
+
+        ArrayFile CreateFile()
+        {
+            _files.Add(new ArrayFile());
+            return _files[^1];
+        }
     }
 
     private static byte[] Value(int key, int length) => [.. Enumerable.Repeat((byte)key, length)];

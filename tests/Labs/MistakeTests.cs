@@ -1,7 +1,6 @@
 using Labs.Rules;
 using Labs.Simulation;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Labs.Tests;
 

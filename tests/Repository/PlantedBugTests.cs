@@ -22,15 +22,9 @@ public sealed partial class PlantedBugTests
     public void A_patch_fits_the_current_code(string name)
     {
         var patch = Path.Combine(_folder, $"{name}.patch");
-        using var git = Process.Start(new ProcessStartInfo("git", ["apply", "--check", patch])
-        {
-            WorkingDirectory = Repository.Root,
-            RedirectStandardError = true,
-        })!;
-        var problem = git.StandardError.ReadToEnd();
-        git.WaitForExit();
+        var git = Process.RunAndCaptureText("git", ["-C", Repository.Root, "apply", "--check", patch]);
 
-        Assert.True(git.ExitCode == 0, problem);
+        Assert.True(git.ExitStatus.ExitCode == 0, git.StandardError);
         Assert.Matches(Header(), File.ReadAllText(patch));
     }
 

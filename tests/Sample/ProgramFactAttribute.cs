@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.Sample;
@@ -6,6 +7,7 @@ namespace RaftKv.Sample;
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class ProgramFactAttribute : FactAttribute
 {
-    public ProgramFactAttribute() =>
+    public ProgramFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
         Skip = OperatingSystem.IsLinux() ? null : "The simulator runs compiled programs on Linux only.";
 }

@@ -3,12 +3,6 @@
 using System.Reflection;
 using System.Runtime.Loader;
 
-// That file does not name the libraries of xunit's runner.
-AssemblyLoadContext.Default.Resolving += (context, name) =>
-{
-    var path = Path.Combine(AppContext.BaseDirectory, $"{name.Name}.dll");
-    return File.Exists(path) ? context.LoadFromAssemblyPath(path) : null;
-};
 var program = Path.GetFullPath(args[0]);
 Assembly.SetEntryAssembly(AssemblyLoadContext.Default.LoadFromAssemblyPath(program));
 return AppDomain.CurrentDomain.ExecuteAssembly(program, args[1..]);

@@ -1,6 +1,5 @@
 using RaftKv.Sim;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Samples;
 

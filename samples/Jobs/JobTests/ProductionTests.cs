@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftKv.Extensions;
 using Xunit;
 
@@ -29,6 +30,8 @@ public sealed class ProductionTests
 
     private sealed class WithDirectoryAttribute : FactAttribute
     {
-        public WithDirectoryAttribute() => Skip = _directory is null ? "JOBS_DIRECTORY is not set" : null;
+        public WithDirectoryAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+            : base(file, line) =>
+            Skip = _directory is null ? "JOBS_DIRECTORY is not set" : null;
     }
 }

@@ -35,7 +35,10 @@ public sealed class MistakeTests
     [Fact]
     public void ScriptFindsTheMistakeOfTheRegisterInEverySeed()
     {
-        var test = new ScenarioTest(new Register(writesBack: false).ReadAfterPartialWrite) { Faults = FaultKinds.None };
+        var test = new ScenarioTest(new RegisterScenario(writesBack: false).ReadAfterPartialWrite)
+        {
+            Faults = FaultKinds.None,
+        };
 
         var sweep = Run(test, "sweep", "--seeds", "1..10", "--reports", "0");
 

@@ -1,6 +1,5 @@
 using RaftKv.Sim;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace Samples;
 
@@ -8,14 +7,16 @@ public sealed class RegisterTests(ITestOutputHelper output)
 {
     // Change this to false, and the test fails with a stale read.
     [Fact]
-    public void RegisterIsLinearizable() => new ScenarioTest(new Register(writesBack: true).Simulate).Run(1, 200);
+    public void RegisterIsLinearizable() =>
+        new ScenarioTest(new RegisterScenario(writesBack: true).Simulate).Run(1, 200);
 
     [Fact]
     public void RegisterPassesNewSeeds() =>
-        new ScenarioTest(new Register(writesBack: true).Simulate) { Print = output.WriteLine }
+        new ScenarioTest(new RegisterScenario(writesBack: true).Simulate) { Print = output.WriteLine }
             .Run(TimeSpan.FromSeconds(2));
 
     [Fact]
     public void ReadStoresWhatItReturns() =>
-        new ScenarioTest(new Register(writesBack: true).ReadAfterPartialWrite) { Faults = FaultKinds.None }.Run(1, 10);
+        new ScenarioTest(new RegisterScenario(writesBack: true).ReadAfterPartialWrite) { Faults = FaultKinds.None }
+            .Run(1, 10);
 }

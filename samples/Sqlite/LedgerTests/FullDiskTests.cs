@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.InteropServices;
 using System.Runtime.CompilerServices;
 using Microsoft.Data.Sqlite;
 using RaftKv.Consensus;
@@ -82,7 +83,7 @@ public sealed class FullDiskTests : IDisposable
         while (line is not null && !line.Contains("the disk has no room", StringComparison.Ordinal));
         Assert.NotNull(line);
 
-        using var signal = Process.Start("sh", ["-c", $"kill {server.Id}"]);
+        server.Signal(PosixSignal.SIGTERM);
         await server.StandardOutput.ReadToEndAsync();
         await server.WaitForExitAsync();
 

@@ -177,6 +177,38 @@ public sealed class KvHistoryTests
         Assert.Equal((5_002, "not UTF-8"), (malformed.Line, malformed.Reason));
     }
 
+    [Theory]
+    [InlineData("utf-16")]
+    [InlineData("utf-16BE")]
+    public void Half_a_character_of_UTF_16_is_reported_with_its_line(string name)
+    {
+        var encoding = Encoding.GetEncoding(name);
+        byte[] bytes =
+        [
+            .. encoding.GetBytes($$"""{{'\uFEFF'}}{{Header}}{{'\n'}}{"c":1,"f":"put","k":"a","v":"x"""),
+            .. encoding.GetBytes("😀")[..2],
+            .. encoding.GetBytes("\",\"t\":[1,2]}"),
+        ];
+        var malformed = Assert.Throws<MalformedHistoryException>(() => HistoryText.Read(bytes));
+        Assert.Equal((2, "the UTF-16 or UTF-32 is damaged"), (malformed.Line, malformed.Reason));
+    }
+
+    [Fact]
+    public void Zeros_within_a_line_of_a_log_are_named()
+    {
+        var bytes = Encoding.UTF8.GetBytes($"0\t:invoke\t:write\t1\nINF{new string('\0', 64)}ad 1\n");
+        var malformed = Assert.Throws<MalformedHistoryException>(() => HistoryText.Read(bytes));
+        Assert.StartsWith("zero bytes", malformed.Reason, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void An_end_of_zeros_is_named()
+    {
+        var bytes = Encoding.UTF8.GetBytes($"{Header}\n\0\0\0");
+        var malformed = Assert.Throws<MalformedHistoryException>(() => HistoryText.Read(bytes));
+        Assert.StartsWith("zero bytes", malformed.Reason, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_client_may_have_several_operations_open() => Assert.Equal(Verdict.Linearizable, HistoryText.Check("""
         {"format":"kv-history-1","model":"kv","ops":3}

@@ -99,7 +99,7 @@ public sealed class ServerHostOptionsTests
     [InlineData("Store=7", "Store must be HashMap or SkipList, but is '7'")]
     [InlineData("CaFile:0=ca.crt", "CaFile must be a single value")]
     [InlineData("Members:2:Host=b", "Members must have an address for each id")]
-    [InlineData("Id=one", "Id: Failed to convert configuration value 'one'")]
+    [InlineData("Id=one", "Id must be a whole number up to 2147483647, but is 'one'")]
     [InlineData("Idd=1", "'Idd' is no setting")]
     public void A_wrong_value_is_refused_with_its_setting(string setting, string reason) => Assert.Contains(
         reason, Assert.Throws<OptionsValidationException>(() => Read(setting)).Message, StringComparison.Ordinal);

@@ -234,6 +234,8 @@ public sealed class EtcdFlagTests : IDisposable
     [InlineData("discovery-config: {client: {endpoints: [a]}}", "cannot be honoured")]
     [InlineData("quota-backend-bytes: 1.5", "must be a whole number")]
     [InlineData("name: *nothing", "is not valid YAML")]
+    [InlineData("name: {{ x }}", "put a value with braces in quotes")]
+    [InlineData("initial-cluster-state: new\n  password=secret", "goes on in the next line")]
     [InlineData("name: {a: b}", "must be a value")]
     [InlineData("name=a", "`name: value`")]
     [InlineData("name: [[[[[[[[[[a]]]]]]]]]]", "levels")]

@@ -108,7 +108,7 @@ public sealed class NodeOptionsTests : IDisposable
     {
         var tested = typeof(NodeOptionsTests).GetMethod(nameof(An_invalid_option_is_reported_with_its_source))!
             .GetCustomAttributes(typeof(InlineDataAttribute), false).Cast<InlineDataAttribute>()
-            .Select(row => ((string)row.GetData(null!).Single()[0]).Split(':')[0]);
+            .Select(row => ((string)row.Data[0]!).Split(':')[0]);
         // Any text is a directory for log files.
         Assert.Equal(
             NodeOptionsLoader.All.Select(option => option.Name).Order(),
@@ -126,7 +126,7 @@ public sealed class NodeOptionsTests : IDisposable
     public void The_error_for_an_invalid_environment_value_names_the_variable()
     {
         using var environment = new EnvironmentVariables(("RAFTKV_MaxSessions", "many"));
-        Assert.Matches(@"^MaxSessions: .*'many'.* \(environment RAFTKV_MaxSessions\)\.$", Problem(null, Good()));
+        Assert.Matches(@"^MaxSessions must be .*'many'.* \(environment RAFTKV_MaxSessions\)\.$", Problem(null, Good()));
     }
 
     [Fact]
@@ -141,7 +141,7 @@ public sealed class NodeOptionsTests : IDisposable
     [Fact]
     public void A_malformed_file_is_reported_with_its_line() =>
         Assert.Matches(
-            @"^--config .*: line 2: 'x' is an invalid start of a value\.$",
+            @"^--config .*: line 2: not valid JSON at byte 9\. ",
             Problem(File("{\n  \"Id\": x\n}"), Good()));
 
     [Fact]
@@ -150,7 +150,7 @@ public sealed class NodeOptionsTests : IDisposable
         var problem = Problem(File("""{ "Id": "x", "Ide": 1, "Store": { "Kind": "HashMap" } }"""), []);
         Assert.Equal(
             """
-            Id: Failed to convert configuration value 'x' at 'Id' to type 'System.Int32' (file node.json).
+            Id must be a whole number up to 2147483647, but is 'x' (file node.json).
             Ide is not an option (file node.json). Did you mean Id?
             Store must be a single value (file node.json).
             """,

@@ -54,10 +54,10 @@ public sealed class SettingsTests : IDisposable
 
     [Theory]
     [InlineData(Plain, "iso-8859-1", "ClusterId is not UTF-8")]
-    [InlineData(" \n", "utf-8", "does not contain any JSON")]
+    [InlineData(" \n", "utf-8", "the file is empty")]
     [InlineData("name: a\ndata-dir: b", "utf-8", "line 1: ")]
     [InlineData("{ \"Id\": 1, // one\n \"ClusterId\": /* a */ test }", "utf-8", "line 2: ")]
-    [InlineData("{ name: 1 }", "utf-8", "line 1: 'n' is an invalid start of a property name")]
+    [InlineData("{ name: 1 }", "utf-8", "line 1: not valid JSON at byte 3")]
     [InlineData("""{ "Id": 1, "id": 2 }""", "utf-8", "duplicate key")]
     [InlineData("""{ "Members": "a:1,b:1" }""", "utf-8", "Members must have an address for each id")]
     [InlineData("""{ "HttpPort": "" }""", "utf-8", "HttpPort is empty")]

@@ -353,14 +353,14 @@ public sealed class StatusReportTests
     }
 
     [Fact]
-    public void A_voter_that_is_behind_is_no_fault()
+    public void A_voter_that_is_behind_fails_the_status_as_it_fails_its_health_check()
     {
         var behind = MemberCondition.Behind;
         Answer("a:1", Server(1, Role.Leader) with { Followers = [new(new(2)), new(new(3)) { Condition = behind }] });
         Answer("b:1", Server(2, Role.Follower));
         Answer("c:1", Server(3, Role.Follower) with { Condition = behind, ConditionRemarks = ["it is behind"] });
 
-        Assert.Null(_report.Problem());
+        Assert.Equal("The health check fails for node 3; the reasons are above.", _report.Problem());
         Assert.Equal(["node 3: it is behind"], _report.Remarks());
     }
 

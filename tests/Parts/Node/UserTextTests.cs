@@ -43,7 +43,7 @@ public sealed class UserTextTests
     [Theory]
     [InlineData("serve --print-config --id 1 --member 1=db1:1 --data-directory d --cluster-id a\u001b[2J", "control")]
     [InlineData("serve --print-config --id 1 --member 1=db1:1 --member 01=db2:1 --data-directory d", "'01' is not")]
-    [InlineData("serve --print-config --id \u001b[2J", @"value '\x1b[2J'")]
+    [InlineData("serve --print-config --id \u001b[2J", @"but is '\x1b[2J'")]
     public async Task A_name_is_checked_where_it_enters(string line, string reason)
     {
         using var error = new StringWriter();

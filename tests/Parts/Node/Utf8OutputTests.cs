@@ -17,13 +17,13 @@ public sealed class Utf8OutputTests
     {
         var start = new ProcessStartInfo("dotnet", [Path.Combine(AppContext.BaseDirectory, $"{program}.dll"), Text])
         {
+            RedirectStandardOutput = true,
             RedirectStandardError = true,
             StandardErrorEncoding = Encoding.UTF8,
             Environment = { ["LC_ALL"] = "en_US.ISO-8859-1" },
         };
-        using var process = Process.Start(start)!;
 
-        var error = await process.StandardError.ReadToEndAsync();
+        var error = (await Process.RunAndCaptureTextAsync(start)).StandardError;
 
         Assert.Contains(Text, error, StringComparison.Ordinal);
     }

@@ -1,11 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
 using RaftKv.Node.Commands;
+using RaftKv.Rigs;
 using Xunit;
 
 namespace RaftKv.Parts.Node;
 
 /// <summary>A mistaken flag or command gets advice, and other words with dashes stay data.</summary>
+[Collection(nameof(RealProcesses))]
 public sealed class WrongUsageTests
 {
     /// <summary>A command that runs ends at this address, before it connects.</summary>

@@ -97,7 +97,6 @@ public sealed class WireSampleTests
         Add("placement", new CommandPlacement(new(2), 3, ProposalStatus.Appended, new(5), null)
             .Write(frames, group, default));
         Add("dropped", new DroppedEntry(new(2), new(5), "why").Write(frames, group, default));
-        Add("suspect", new SuspectSnapshot(new(2), new(9), new(5)).Write(frames, group, default));
         return samples;
 
         byte[] Reply(KvResult result) =>

@@ -44,6 +44,20 @@ public sealed class AsyncTypeTests
             Later(node, () => channel.Writer.TryWrite(1));
             await Task.WhenAny(channel.Reader.ReadAsync().AsTask(), Task.Delay(Ms(50), node.Time));
         },
+        ["a channel of delegates"] = async node =>
+        {
+            var channel = Channel.CreateUnbounded<Action>();
+            Later(node, () => channel.Writer.TryWrite(() => { }));
+            (await channel.Reader.ReadAsync().AsTask())();
+        },
+        ["a read that is awaited after its write"] = async node =>
+        {
+            await Task.Delay(Ms(5), node.Time);
+            var channel = Channel.CreateUnbounded<int>();
+            var read = channel.Reader.ReadAsync();
+            channel.Writer.TryWrite(1);
+            await read;
+        },
         ["a semaphore with a token"] = async node =>
         {
             using var gate = new SemaphoreSlim(0);
@@ -74,6 +88,36 @@ public sealed class AsyncTypeTests
             await Assert.ThrowsAnyAsync<OperationCanceledException>(() => wait);
         },
     };
+
+    /// <summary>Each continues on the pool after 5 ms, and does nothing there that the world could see.</summary>
+    private static readonly Dictionary<string, Func<SimNode, Task>> _escapes = new()
+    {
+        ["a delay"] = async node => await Task.Delay(Ms(5), node.Time).ConfigureAwait(false),
+        ["a completion source"] = async node => await Source(node).ConfigureAwait(false),
+        ["ReadAsync"] = async node => await Filled(node).ReadAsync().ConfigureAwait(false),
+        ["ReadAsync with a token"] = async node =>
+        {
+            using var limit = new CancellationTokenSource(Ms(50), node.Time);
+            await Filled(node).ReadAsync(limit.Token).ConfigureAwait(false);
+        },
+        ["ReadAsync as a task"] = async node => await Filled(node).ReadAsync().AsTask().ConfigureAwait(false),
+        ["WaitToReadAsync"] = async node => await Filled(node).WaitToReadAsync().ConfigureAwait(false),
+        ["ReadAllAsync"] = async node =>
+        {
+            await foreach (var _ in Filled(node).ReadAllAsync().ConfigureAwait(false))
+                break;
+        },
+        ["a query of a channel"] = async node => await Filled(node).ReadAllAsync().FirstAsync().ConfigureAwait(false),
+        ["a semaphore"] = async node =>
+        {
+            using var gate = new SemaphoreSlim(0);
+            using var limit = new CancellationTokenSource(Ms(50), node.Time);
+            Later(node, () => gate.Release());
+            await gate.WaitAsync(limit.Token).ConfigureAwait(false);
+        },
+    };
+
+    public static TheoryData<string> Escapes => [.. _escapes.Keys];
 
     public static TheoryData<string> Idioms => [.. _idioms.Keys];
 
@@ -127,6 +171,24 @@ public sealed class AsyncTypeTests
         Assert.StartsWith(
             "determinism: AsyncTypeTests.LeaveAsync would run on the thread pool.", result.Violation,
             StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [MemberData(nameof(Escapes))]
+    public void ConfigureAwait_false_fails_the_seed_after(string wait)
+    {
+        var result = Calm(run => run.RunWithFaults(run.World.AddNode("a", (node, _) => _escapes[wait](node)))).Trace();
+
+        Assert.Matches(
+            @"(?s)^determinism: a lambda in AsyncTypeTests\S* would run on the thread pool.*\(at 0\.0050000 s on a\)$",
+            result.Violation);
+    }
+
+    private static ChannelReader<int> Filled(SimNode node)
+    {
+        var channel = Channel.CreateUnbounded<int>();
+        Later(node, () => channel.Writer.TryWrite(1));
+        return channel.Reader;
     }
 
     private static async Task LeaveAsync(SimNode node) => await Task.Delay(Ms(5), node.Time).ConfigureAwait(false);

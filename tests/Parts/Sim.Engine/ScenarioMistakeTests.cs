@@ -42,6 +42,66 @@ public sealed class ScenarioMistakeTests
         Assert.Null((await Task.Run(() => toy.ScheduleOf(1).Run())).Violation);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_blocking_wait_that_nothing_can_end_fails_the_seed(bool isOnNode)
+    {
+        using var gate = new SemaphoreSlim(0);
+        var toy = new Toy(run =>
+        {
+            run.World.After(TimeSpan.FromSeconds(1), gate.Wait);
+            run.RunWithFaults(run.World.AddNode("a", _ => gate.Wait(isOnNode ? Timeout.Infinite : 0)));
+        });
+
+        var result = await Task.Run(() => toy.ScheduleOf(1).Run()).WaitAsync(TimeSpan.FromMinutes(1));
+
+        Assert.EndsWith(
+            $"WaitAsync. (at {(isOnNode ? "0.0000000 s on a" : "1.0000000 s")})", result.Violation,
+            StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("at once", "0.0050000")]
+    [InlineData("after an await", "0.0050000")]
+    [InlineData("in the scenario", "20.0000000")]
+    public void An_async_lambda_outside_the_nodes_fails_the_seed_and_not_the_process(string when, string time)
+    {
+        var result = new Toy(run =>
+        {
+            Action fail = async () =>
+            {
+                if (when == "after an await")
+                    await Task.Yield();
+                throw new FormatException("broken");
+            };
+            if (when != "in the scenario")
+                run.World.After(TimeSpan.FromMilliseconds(5), fail);
+            run.RunWithFaults(run.World.AddNodes("a", 1));
+            if (when == "in the scenario")
+                fail();
+        }).ScheduleOf(1).Run();
+
+        Assert.Equal($"no unhandled exception: broken (at {time} s)", result.Violation);
+    }
+
+    [Fact]
+    public void All_missing_members_of_the_runtime_are_named_at_once_with_its_version()
+    {
+        var find = new MemberLookup();
+        find.Members(typeof(Task), "m_stateObject m_gone");
+        find.Field(find.Type("System.Gone"), "_part");
+        find.Method(typeof(Task), "Vanished");
+
+        var error = Assert.Throws<PlatformNotSupportedException>(find.RequireAll);
+
+        Assert.Matches(@"\.NET \d.* members Task.m_gone, System.Gone, Task.Vanished\. Your code is not", error.Message);
+    }
+
+    [Fact]
+    public void A_trace_shows_the_value_of_a_union() =>
+        Assert.Equal("Wrapped { Item = [4, 7] }", MessageText.Of(new Wrapped(new List<int> { 4, 7 })));
+
     [Fact]
     public void A_real_timer_fails_the_seed_at_its_call()
     {
@@ -137,6 +197,10 @@ public sealed class ScenarioMistakeTests
         Assert.Contains(
             new Toy(_ => { }).ScheduleOf(1).Settings.Describe(),
             line => line.EndsWith(" [red, green]", StringComparison.Ordinal));
+
+    private union Either(string, List<int>);
+
+    private sealed record Wrapped(Either Item);
 
     private sealed record ToySettings(string[] Colours) : ScenarioSettings;
 

@@ -12,6 +12,7 @@ public sealed class UnansweredTests
     [Theory]
     [InlineData("no handler", "server serves Get", "never calls Serve<Get>")]
     [InlineData("wrong reply", "a reply to Get has the type Got", "returns Int32")]
+    [InlineData("Send", "server handles Get", "has only Serve<Get>")]
     [InlineData("no Return", "a call of the kind Get returns", "call Return")]
     [InlineData("hangs", "the operation \"ping\" ends", "never completes")]
     public void A_slip_fails_a_sweep_with_its_cause_unless_the_scenario_means_it(
@@ -30,6 +31,37 @@ public sealed class UnansweredTests
     [InlineData("refusals")]
     public void Requests_that_only_sometimes_get_no_answer_are_no_slip(string habit) =>
         Assert.Equal(ExitCode.Good, Register(habit).Sweep(40).ExitCode);
+
+    [Theory]
+    [InlineData("", null)]
+    [InlineData("ignored", "Got is sent, but no node has On<Got>")]
+    [InlineData("client", "no host with a program, such as server, has ever crashed")]
+    [InlineData("writes", "the history has only writes")]
+    [InlineData("late", "\"sound\" was only checked at the end")]
+    public void A_slip_that_a_correct_test_may_have_gets_one_warning(string slip, string? warning)
+    {
+        var (exitCode, output) = Calm(run =>
+        {
+            var server = run.World.AddNode("server", async (node, _) => node.On<Get>((_, _) => { }));
+            var (client, history) = (run.World.AddNodes("client", 1)[0], run.History(new KvModel(initial: "0")));
+            run.Repeat("work", client, Ms(1000), async (_, _) =>
+            {
+                client.Send(server, slip == "ignored" ? new Got() : new Get());
+                history.Call(KvInput.Put("x", "0")).Return(KvOutput.Done);
+                if (slip != "writes")
+                    history.Call(KvInput.Get("x")).Return(KvOutput.Read("0"));
+            });
+            if (slip != "late")
+                run.Always("sound", () => true);
+            run.RunWithFaults(slip == "client" ? client : server);
+            run.Always("sound", () => true);
+        }).Sweep(ExpectationCount.FewestSeeds);
+
+        Assert.Equal(ExitCode.Good, exitCode);
+        var warnings = output.Split('\n').Where(line => line.StartsWith("Warning", StringComparison.Ordinal)).ToArray();
+        Assert.Equal(warning is null ? 0 : 1, warnings.Length);
+        Assert.All(warnings, line => Assert.Contains(warning!, line, StringComparison.Ordinal));
+    }
 
     [Fact]
     public void Shards_are_judged_together()
@@ -58,6 +90,8 @@ public sealed class UnansweredTests
         {
             history.Call(KvInput.Put("x", "0")).Return(KvOutput.Done);
             var call = history.Call(KvInput.Get("x"));
+            if (slip == "Send")
+                client.Send(server, new Get());
             if (await client.AskAsync<Got>(server, new Get(), Ms(300)) is not null && slip != "no Return")
                 call.Return(KvOutput.Read("0"));
         });

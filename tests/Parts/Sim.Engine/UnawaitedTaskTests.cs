@@ -26,6 +26,12 @@ public sealed class UnawaitedTaskTests
             var loop = ThrowAsync(node, 5);
             node.On<string>(async (_, _) => await loop);
         },
+        ["held by a suspended method"] = async node =>
+        {
+            var loop = ThrowAsync(node, 5);
+            await Task.Delay(Ms(1_000_000), node.Time);
+            await loop;
+        },
         ["beside an endless loop"] = node => Task.WhenAll(ThrowAsync(node, 5), Task.Delay(Ms(1_000_000), node.Time)),
         ["awaited by a dropped task"] = async node => _ = RethrowAsync(ThrowAsync(node, 5)),
         ["just before a crash"] = async node =>

@@ -169,7 +169,7 @@ public sealed class DependencyTests
         static Type Outermost(Type type) => type.DeclaringType is { } outer ? Outermost(outer) : type;
     }
 
-    private static TestResult Check(string room, params string[] forbidden) => _types
+    private static NetArchTest.Rules.TestResult Check(string room, params string[] forbidden) => _types
         .That().ResideInNamespace($"RaftKv.{room}")
         .ShouldNot().HaveDependencyOnAny(forbidden)
         .GetResult();

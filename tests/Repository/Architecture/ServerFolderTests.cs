@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.RegularExpressions;
 using NetArchTest.Rules;
+using RaftKv.Consensus;
 using RaftKv.Etcd;
 using RaftKv.Rigs;
 using RaftKv.Server;
@@ -67,6 +68,50 @@ public sealed partial class ServerFolderTests
 
         static bool TakesServer(MethodBase method) =>
             method.GetParameters().Any(parameter => parameter.ParameterType == typeof(KvServer));
+    }
+
+    /// <summary>These build the parts of a node, or report on all of it. All others get the parts they use.</summary>
+    [Fact]
+    public void Few_types_of_the_server_take_the_whole_node() => Assert.Equal(
+        ["AdministrationService", "AsyncGroups", "KvServer", "NodeHealth", "NodeMeter`1", "NodePeers"],
+        from type in _raftKv.GetTypes()
+        where type is { IsNested: false, Namespace: "RaftKv.Server" }
+        where type.GetMembers(OwnMembers).OfType<MethodBase>().SelectMany(method => method.GetParameters())
+            .Any(parameter => parameter.ParameterType == typeof(RaftNode))
+        orderby type.Name
+        select type.Name);
+
+    /// <summary>A field that holds something for each peer belongs in the table, unless it is listed here.</summary>
+    [Fact]
+    public void Only_the_core_and_the_table_of_members_keep_facts_about_peers()
+    {
+        string[] noFacts =
+        [
+            // These identify a peer, locate it, or decide whether it may connect.
+            "ClusterIncarnation._followersWithoutId", "FounderGuard._mayHear", "FounderGuard._withoutRecord",
+            "GroupFounding._acceptedFounders", "PeerAdmission._tooSmall", "PeerLinks._reportedAddresses",
+            // This node's own work for a peer.
+            "PeerLinks._links", "SnapshotReaders._readers", "EntryTraces._writing", "ClassMembers._peers",
+            // Messages and commands that wait, and the answers that an operator's command collects.
+            "ReplicaInbox._inputs", "PacedProposals._waiting", "SnapshotTransfers._received", "StoreRecovery._copies",
+            "StoreStatus._nodes",
+            // Votes of Raft and refusals of single entries.
+            "LeaderlessVoters._stoodAt", "DroppedEntries._reports",
+        ];
+        var kept =
+            from type in _raftKv.GetTypes()
+            where type.Namespace != "RaftKv.Consensus" && !type.Name.Contains('<', StringComparison.Ordinal)
+            where !_typesByFolder["Members"].Contains(type.FullName!.Split('+')[0])
+            from field in type.GetFields(OwnMembers)
+            where field.FieldType.Namespace == "System.Collections.Generic" && !field.FieldType.IsInterface
+            where field.FieldType.GenericTypeArguments.Take(1).Any(NamesPeer)
+            select $"{type.Name}.{field.Name}";
+
+        Assert.Empty(kept.Except(noFacts));
+        Assert.Empty(noFacts.Except(kept));
+
+        static bool NamesPeer(Type key) => key == typeof(NodeId)
+            || key.GetFields(OwnMembers).Any(field => field.FieldType == typeof(NodeId));
     }
 
     private static string[] UsersOf(params string[] used) =>

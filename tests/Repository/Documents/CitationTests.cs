@@ -82,7 +82,7 @@ public sealed partial class CitationTests
     [GeneratedRegex(@"^[\w./]+\.cs$")]
     private static partial Regex SourceName();
 
-    [GeneratedRegex(@"\]\((?![a-z]+:)([^)#\s]*)#?([^)\s]*)\)")]
+    [GeneratedRegex(@"\]\((?![a-z]+:)([^)#\s]*)#?([^)\s]*)(?: ""[^""]*"")?\)")]
     private static partial Regex Link();
 
     [GeneratedRegex(@"^#+ (.+?)\s*$", RegexOptions.Multiline)]

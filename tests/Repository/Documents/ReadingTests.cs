@@ -9,7 +9,7 @@ public sealed partial class ReadingTests
 {
     private const string Index = "docs/README.md";
 
-    /// <summary>The pages in the sections of the manual, without those of the libraries, which have an index.</summary>
+    /// <summary>The pages in the sections of the manual.</summary>
     private static readonly string[] _manual = [.. Repository.Pages.Where(page => PageOfSection().IsMatch(page))];
 
     public static TheoryData<string> UsersPages =>

@@ -22,7 +22,8 @@ public sealed class SampleFailureTests
     [Fact]
     public void The_register_needs_the_faults_that_its_page_shows()
     {
-        var minimizer = Minimizer.Of(new ScenarioTest(new Register(writesBack: false).Simulate).ScheduleOf(3))!;
+        var test = new ScenarioTest(new RegisterScenario(writesBack: false).Simulate);
+        var minimizer = Minimizer.Of(test.ScheduleOf(3))!;
         minimizer.Run();
         var failure = minimizer.Smallest.Run(TextWriter.Null);
 

@@ -33,8 +33,8 @@ public sealed class VisibleTypesTests
             select $"{file} names {type.Name}");
 
     [Fact]
-    public void A_client_is_offered_at_most_75_types() =>
-        Assert.InRange(_types.Count(type => !IsHidden(type)), 1, 75);
+    public void A_client_is_offered_at_most_77_types() =>
+        Assert.InRange(_types.Count(type => !IsHidden(type)), 1, 77);
 
     private static bool IsHidden(Type type) => type.IsDefined(typeof(EditorBrowsableAttribute), inherit: false);
 

@@ -82,7 +82,7 @@ public sealed class ClassFailureTests
     {
         var runs = 0;
         foreach (var server in lab.Cluster.Servers)
-            WorkerOf(server).RunOnWorker = job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(5000), job + (() => runs++));
+            lab.ReplaceWorker(server, job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(5000), job + (() => runs++)));
         Assert.Equal(0, await lab.Client<Notes>().CallAsync(n => n.Count()));
         await lab.RestAsync();
         Assert.Equal(1, runs);
@@ -93,15 +93,13 @@ public sealed class ClassFailureTests
     {
         await lab.Client<Notes>().CallAsync(n => n.Add("a"));
         var replica = lab.Cluster.Leader.Replica;
-        WorkerOf(lab.Cluster.Leader).RunOnWorker = job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(5000), job);
+        lab.ReplaceWorker(lab.Cluster.Leader, job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(5000), job));
         replica.Snapshots.TakeNow();
         var call = lab.Client<Notes>().CallAsync(n => n.Add("b"));
         await lab.Rig.SleepAsync(Rig.Moment);
         Assert.Equal(replica.Applied.Next, replica.Raft.CommitIndex);
         Assert.Equal('b', await call);
     });
-
-    private static ClassWorker WorkerOf(RaftKv.Server.KvServer server) => server.StateMachine.State.Class.Object.Worker;
 
     private sealed record Note
     {

@@ -41,7 +41,7 @@ public sealed class ClassHistoryTests
         var read = _history.Begin(2, RequestOf(nameof(Ledger.BalanceOf), 0));
         _history.Return(read, (fault == "stale" ? old : _server).Run(read.Request).Result);
 
-        _history.Judge(new InstanceState(_server));
+        _history.Judge(new InstanceState(_server), withoutDrift: state => state);
         Assert.Equal(property, _run.World.Failure?.Property);
         Assert.Equal(property == "linearizability", _run.Result().Contradiction.Count > 0);
         Assert.All(_run.Result().Contradiction, call => Assert.Matches(@"^c(1\.1|2\.2)$", call.Name));

@@ -14,6 +14,9 @@ namespace RaftKv.Scenarios.Classes;
 /// <summary>A <see cref="LabCluster"/> of three servers that host a class.</summary>
 internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
 {
+    // The workers that a test has replaced, by their servers' ids. A restart ends that.
+    private readonly Dictionary<NodeId, Func<Action, Task>> _workers = [];
+
     public LabCluster Cluster { get; } = new(rig, 3) { HasOwnHosts = hasOwnHosts };
 
     public Rig Rig => rig;
@@ -21,6 +24,8 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
     public ClassServing Serving { get; set; } = new() { RunOnWorker = job => AfterAsync(rig, Rig.Ms(1), job) };
 
     public long MemoryBytes { get; set; }
+
+    public long QuotaBytes { get; set; }
 
     public Heap Heap { get; set; } = new();
 
@@ -59,6 +64,9 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
 
     public KvServer Server(int id) => Cluster.Servers.Single(server => server.Replica.Raft.Id.Value == id);
 
+    /// <summary>Lets a running server do its long work in another way.</summary>
+    public void ReplaceWorker(KvServer server, Func<Action, Task> run) => _workers[server.Replica.Raft.Id] = run;
+
     /// <summary>Counts the lines in the servers' logs that contain a text.</summary>
     public int Logged(string text) => rig.Lines.Count(line => $"{line}".Contains(text, StringComparison.Ordinal));
 
@@ -95,6 +103,7 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
 
     private async Task StartAsync(int id, FirstStart start)
     {
+        _workers.Remove(new NodeId(id));
         var configure = Cluster.Configure;
         Cluster.Configure = options =>
             configure(options with { Replica = options.Replica with { FirstStart = start } });
@@ -114,10 +123,15 @@ internal sealed class ClassLab(Rig rig, bool hasOwnHosts = false)
         KeyValue = new KvOptions
         {
             Class = HasOldSchema ? new WithOldSchema(CodeOf<T>()) : CodeOf<T>(),
-            ClassServing = Serving,
+            ClassServing = ServingOf(options.Replica.Raft.Id),
             Memory = new MemoryAccount(MemoryBytes),
+            Limits = new KvLimits { MaxStoreBytes = QuotaBytes },
         },
     };
+
+    private ClassServing ServingOf(NodeId id) => Serving.RunOnWorker is { } usual
+        ? Serving with { RunOnWorker = job => _workers.GetValueOrDefault(id, usual)(job) }
+        : Serving;
 
     private ReplicatedClass CodeOf<T>()
     {

@@ -43,7 +43,7 @@ public sealed class ClassMetricsTests
         listener.RecordObservableInstruments();
 
         hosted.Shadow!.End("the test ends it");
-        hosted.Worker.RunOnWorker = job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(500), job);
+        lab.ReplaceWorker(lab.Cluster.Leader, job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(500), job));
         lab.Cluster.Leader.Replica.Snapshots.TakeNow();
         await lab.RestAsync();
         listener.RecordObservableInstruments();

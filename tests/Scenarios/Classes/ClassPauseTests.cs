@@ -17,8 +17,7 @@ public sealed class ClassPauseTests
         await lab.Client<Pages>().CallAsync(p => p.Take(new(1)));
         Assert.Equal(0, lab.Logged("have paused"));
         var leader = lab.Cluster.Leader;
-        leader.StateMachine.State.Class.Object.Worker.RunOnWorker =
-            job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(1500), job);
+        lab.ReplaceWorker(leader, job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(1500), job));
         leader.Replica.Snapshots.TakeNow();
         await lab.Rig.SleepAsync(Rig.Ms(2000));
         Assert.Equal(1, lab.Logged("the calls of Pages have paused 1.5 s for a snapshot"));

@@ -144,7 +144,7 @@ public sealed class ClassShadowTests
     private static ClassObject ObjectOf(KvServer server) => server.StateMachine.State.Class.Object;
 
     private static void SlowDown(ClassLab lab, KvServer server) =>
-        ObjectOf(server).Worker.RunOnWorker = job => ClassLab.AfterAsync(lab.Rig, _slowJob, job);
+        lab.ReplaceWorker(server, job => ClassLab.AfterAsync(lab.Rig, _slowJob, job));
 
     private static async Task RequireShadowsAsync(ClassLab lab)
     {

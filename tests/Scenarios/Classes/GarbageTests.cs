@@ -58,8 +58,7 @@ public sealed class GarbageTests
         async lab =>
         {
             await lab.Client<Blocks>().CallAsync(b => b.Allocate(false));
-            lab.Cluster.Leader.StateMachine.State.Class.Object.Worker.RunOnWorker =
-                job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(3000), job);
+            lab.ReplaceWorker(lab.Cluster.Leader, job => ClassLab.AfterAsync(lab.Rig, Rig.Ms(3000), job));
             await test(lab);
         },
         lab =>

@@ -110,7 +110,7 @@ public sealed class LongUpgradeTests
     }
 
     private static void SetJobTime(ClassLab lab, KvServer server, TimeSpan time) =>
-        server.StateMachine.State.Class.Object.Worker.RunOnWorker = job => ClassLab.AfterAsync(lab.Rig, time, job);
+        lab.ReplaceWorker(server, job => ClassLab.AfterAsync(lab.Rig, time, job));
 
     private static void OpenSession(KvServer server) =>
         _ = server.ExecuteAsync(LabCluster.Command(KvRequest.OpenSession)).AsTask();

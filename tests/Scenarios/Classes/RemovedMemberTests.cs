@@ -134,9 +134,10 @@ public sealed class RemovedMemberTests
         var old = ReplicatedClass.ForServer(typeof(Retiring));
         var state = new ClassState(new KvOptions { Class = ReplicatedClass.ForServer(typeof(Deleting)) });
         var stamp = new ClassStamp(2, new(1), 1, []);
-        state.Apply(new(1), stamp, LeaderCalls.Upgrade with { Value = old.WithCases.Encode() }, checksTimers: true);
+        var upgrade = LeaderCalls.Upgrade with { Value = old.WithCases.Encode() };
+        state.Apply(new(1), stamp, upgrade, checksTimers: true, CommandParts.None);
         var call = old.Find("Choose")!.Encode([Retiring.Plan.Team], old.CallerRules);
-        state.Apply(new(7), stamp, call, checksTimers: true);
+        state.Apply(new(7), stamp, call, checksTimers: true, CommandParts.None);
         var stop = Assert.Throws<InvalidOperationException>(() => state.Run(call));
         string[] texts = ["Deleting.Choose", "no member Team in this code", "Put it back", "command 1, in entry 7"];
         Assert.All(texts, text => Assert.Contains(text, stop.Message, StringComparison.Ordinal));

@@ -1,7 +1,10 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
 using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.DependencyInjection;
 using RaftKv.Client;
 using RaftKv.Extensions;
+using RaftKv.KeyValue;
 using RaftKv.Scenarios.Cluster.Mit;
 using Xunit;
 
@@ -52,8 +55,8 @@ public sealed class CacheTests
     public void The_read_of_a_refresh_brings_no_value() => Run(async (cache, clerk, _) =>
     {
         await cache.SetAsync("a", _value, _lasting);
-        var range = RaftKv.KeyValue.KvScan.Of("cache/a") with { KeysOnly = true };
-        var entry = Assert.Single((await clerk.ExecuteAsync(RaftKv.KeyValue.KvRequest.Scan(range))).Page!.Items);
+        var range = KvScan.Of("cache/a") with { KeysOnly = true };
+        var entry = Assert.Single((await clerk.ExecuteAsync(KvRequest.Scan(range))).Page!.Items);
         Assert.True(entry is { Value.IsEmpty: true, Lease: not 0 });
     });
 
@@ -123,6 +126,46 @@ public sealed class CacheTests
 
         await Task.Delay(TimeSpan.FromSeconds(2), time);
         Assert.Null(await cache.GetAsync("a"));
+    });
+
+    [Fact]
+    public void A_refreshed_entry_is_deleted_at_its_absolute_end() => Run(async (cache, clerk, time) =>
+    {
+        var options = new DistributedCacheEntryOptions
+        {
+            SlidingExpiration = TimeSpan.FromSeconds(10),
+            AbsoluteExpirationRelativeToNow = TimeSpan.FromSeconds(25),
+        };
+        await cache.SetAsync("a", _value, options);
+        await cache.SetAsync("removed", _value, options);
+        for (var second = 3; second <= 27; second += 3)
+        {
+            Assert.Equal(2, (await clerk.ScanAsync("cache/")).Items.Count);
+            await AssertEachLeaseHasAnEntryAsync(clerk);
+            await cache.RefreshAsync("a");
+            await cache.RefreshAsync("removed");
+            if (second == 27)
+                await cache.RemoveAsync("removed");
+            await Task.Delay(TimeSpan.FromSeconds(2.9), time);
+        }
+
+        await Task.Delay(TimeSpan.FromSeconds(0.5), time);
+        Assert.Empty((await clerk.ScanAsync("cache/")).Items);
+        Assert.Empty(await clerk.GetLeasesAsync());
+    });
+
+    [Fact]
+    public void Only_a_get_fetches_a_value() => Run(async (_, clerk, time) =>
+    {
+        var proxy = DispatchProxy.Create<IClerk, CountingClerk>();
+        var counting = (CountingClerk)proxy;
+        counting.Inner = clerk;
+        var cache = new RaftKvCache(proxy, "cache/", time);
+        await cache.SetAsync("a", _value, _lasting);
+        await cache.SetAsync("a", _value, _lasting);
+        await cache.RefreshAsync("a");
+        await cache.RemoveAsync("a");
+        Assert.Equal(0, counting.ValueBytes);
     });
 
     [Fact]
@@ -246,4 +289,23 @@ public sealed class CacheTests
         });
         lab.Await("the test", () => job.IsDone, TimeSpan.FromMinutes(5));
     });
+
+    /// <summary>Counts the bytes of the values that reads have brought.</summary>
+    [SuppressMessage("Performance", "CA1852", Justification = "The proxy derives from it.")]
+    private class CountingClerk : DispatchProxy
+    {
+        public Clerk? Inner { get; set; }
+
+        public long ValueBytes { get; private set; }
+
+        protected override object Invoke(MethodInfo? targetMethod, object?[]? args) =>
+            new ValueTask<KvResult>(ExecuteAsync((KvRequest)args![0]!));
+
+        private async Task<KvResult> ExecuteAsync(KvRequest request)
+        {
+            var result = await Inner!.ExecuteAsync(request);
+            ValueBytes += result.Page?.Items.Sum(item => item.Value.Length) ?? 0;
+            return result;
+        }
+    }
 }

@@ -369,7 +369,7 @@ public sealed class FullDiskScenarios
         lab.Sleep(500);
 
         var guard = new DiskGuard(leader.Server!.Replica, leader.Server.StateMachine, leader.Server.Node.Space);
-        Assert.Equal(DiskAnswer.RefuseAtOnce, guard.Judge(KvRequest.Put("new", _value), _value.Length)?.Answer);
+        Assert.Equal(GrowthVerdict.FullLog, VerdictOf(guard, KvRequest.Put("new", _value), _value.Length));
     });
 
     [Fact]
@@ -389,8 +389,8 @@ public sealed class FullDiskScenarios
 
         var guard = new DiskGuard(server.Replica, server.StateMachine, server.Node.Space);
 
-        Assert.Null(guard.Judge(KvRequest.OpenSession, bytes: 0));
-        Assert.Equal(DiskAnswer.RefuseAtOnce, guard.Judge(KvRequest.Put("new", _value), _value.Length)?.Answer);
+        Assert.Equal(GrowthVerdict.Admitted, VerdictOf(guard, KvRequest.OpenSession, bytes: 0));
+        Assert.Equal(GrowthVerdict.FullLog, VerdictOf(guard, KvRequest.Put("new", _value), _value.Length));
     });
 
     [Fact]
@@ -814,6 +814,9 @@ public sealed class FullDiskScenarios
         Assert.All(nodes, node => Assert.Contains("no room for its next snapshot", node.Server!.Node.Health.Faults[0]));
         Assert.All(nodes, node => Assert.Empty(FailuresOf(node, "?voter=true")));
     });
+
+    private static GrowthVerdict VerdictOf(DiskGuard guard, KvRequest request, long bytes) =>
+        GrowthPolicy.Judge(guard.Describe(request, new WriteFacts(new StoreSize(bytes, HeapBytes: 0))));
 
     private static KvOptions KvOptionsOfEtcd => new() { MaxHistoryBytes = 0 };
 

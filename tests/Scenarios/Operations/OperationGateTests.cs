@@ -64,6 +64,7 @@ public sealed class OperationGateTests
             put with { Parts = new() { Protocol = 7, HasNoSpace = true, Caller = SessionCaller.Member } },
             put with { Parts = new() { Class = new ClassStamp(1, new(1), 2, [3, 4]) { Fields = [5] } } },
             put with { Parts = new() { HidesOwnWrites = true } },
+            put with { Parts = new() { Clock = 300 } },
             CommandOf(KvRequest.RenewLease(1) with { FurtherLeases = [2] }),
         ];
 
@@ -78,7 +79,7 @@ public sealed class OperationGateTests
         (string, byte[])[] commands =
         [
             ("the command version 100", [100, .. get[1..]]),
-            ("the parts 0x40", [8, 0x40, .. get]),
+            ("the parts 0x80", [8, 0x80, 1, .. get]),
             ("the record of format 8", KvCommandCodec.Encode(record)),
             ("the operation 100", [.. get[..^3], 100, .. get[^2..]]),
             ("further fields", [.. get, 0]),

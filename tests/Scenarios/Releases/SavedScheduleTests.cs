@@ -36,6 +36,11 @@ public sealed class SavedScheduleTests
         { "a732600", "class" }, { "a732600", "availability" }, { "a732600", "directories" }, { "a732600", "crossed" },
         { "a732600", "embedded" }, { "a732600", "disks" }, { "a732600", "shards" }, { "a732600", "grown" },
         { "a732600", "commands" }, { "a732600", "sick" },
+        { "0eae8c94", "consensus" }, { "0eae8c94", "etcd" }, { "0eae8c94", "operations" }, { "0eae8c94", "operator" },
+        { "0eae8c94", "class" }, { "0eae8c94", "availability" }, { "0eae8c94", "directories" },
+        { "0eae8c94", "crossed" }, { "0eae8c94", "embedded" }, { "0eae8c94", "disks" }, { "0eae8c94", "shards" },
+        { "0eae8c94", "grown" }, { "0eae8c94", "commands" }, { "0eae8c94", "sick" }, { "0eae8c94", "hiccups" },
+        { "0eae8c94", "aimed" },
     };
 
     [Theory]

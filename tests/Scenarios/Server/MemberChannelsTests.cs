@@ -3,7 +3,6 @@ using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
-using RaftKv.Server;
 using RaftKv.Storage;
 using Xunit;
 
@@ -106,7 +105,7 @@ public sealed class MemberChannelsTests
         var text = new string('x', 250_000);
         var call = notes.CallAsync(each => each.Replace(text));
         await rig.SleepAsync(Rig.Moment);
-        var channels = new MemberChannels(leader.Node, leader.Group);
+        var channels = leader.Node.ChannelsOf(leader.Group);
 
         var status = await LabCluster.OnAsync(
             leader, () => channels.AskStatusAsync(raft.Configuration.Members[2], raft.Options.ElectionTimeout));

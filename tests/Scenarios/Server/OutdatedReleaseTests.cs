@@ -33,9 +33,9 @@ public sealed class OutdatedReleaseTests
         Assert.Equal((Role.Leader, term), (leader.Replica.Raft.Role, leader.Replica.Raft.Term));
         var refused = cluster.Servers.Single(server => server.Replica.Raft.Id == old);
         Assert.Null(refused.StateMachine.Read("k"));
-        Assert.Contains($"upgrade {old} to 0.12.0 first", refused.Node.Links.RefusalOf(leader.Replica.Raft.Id));
-        Assert.Contains("older than RaftKv 0.12.0; upgrade it", leader.Node.Links.RefusalOf(old));
-        Assert.Contains($"upgrade {old} to 0.12.0 first", Assert.Single(leader.Node.RefusedServers.Latest).Reason);
+        Assert.Contains($"upgrade {old} to 0.13.0 first", refused.Node.Links.RefusalOf(leader.Replica.Raft.Id));
+        Assert.Contains("older than RaftKv 0.13.0; upgrade it", leader.Node.Links.RefusalOf(old));
+        Assert.Contains($"upgrade {old} to 0.13.0 first", Assert.Single(leader.Node.RefusedServers.Latest).Reason);
         Assert.Contains(cluster.AddressOf(old.Value), await ProblemAsync(cluster));
 
         await RestartAsync(cluster, old, ProtocolVersions.Supported);

@@ -1,16 +1,19 @@
 using Xunit;
-using Xunit.Abstractions;
+using Xunit.Sdk;
+using Xunit.v3;
 
-[assembly: TestCollectionOrderer("RaftKv.Scenarios.Sweep.SeedsFirst", "RaftKv.Scenarios")]
+[assembly: TestCollectionOrderer(typeof(RaftKv.Scenarios.Sweep.SeedsFirst))]
 
 namespace RaftKv.Scenarios.Sweep;
 
 /// <summary>Starts the seeds before the other tests, because they find the most and take the longest.</summary>
 public sealed class SeedsFirst : ITestCollectionOrderer
 {
-    public IEnumerable<ITestCollection> OrderTestCollections(IEnumerable<ITestCollection> testCollections) =>
-        testCollections.OrderByDescending(HasSeeds);
+    public IReadOnlyCollection<TCollection> OrderTestCollections<TCollection>(
+        IReadOnlyCollection<TCollection> testCollections)
+        where TCollection : ITestCollection =>
+        [.. testCollections.OrderByDescending(collection => HasSeeds(collection))];
 
     private static bool HasSeeds(ITestCollection collection) =>
-        collection.DisplayName.EndsWith(typeof(SweepTests).FullName!, StringComparison.Ordinal);
+        collection.TestCollectionDisplayName.Contains(typeof(SweepTests).FullName!, StringComparison.Ordinal);
 }

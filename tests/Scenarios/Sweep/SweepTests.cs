@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using RaftKv.Fixtures;
 using RaftKv.Rigs;
 using RaftKv.Sim;
@@ -17,7 +18,7 @@ public sealed class SweepTests
     /// <summary>They follow the seeds of the default sweep.</summary>
     private const string DefaultSeeds = "1001..4000";
 
-    private const int SeedsPerLine = 20;
+    private static readonly TimeSpan _timeBetweenLines = TimeSpan.FromSeconds(30);
 
     [Fact]
     public void No_seed_violates_a_property()
@@ -46,23 +47,18 @@ public sealed class SweepTests
         Assert.Fail(failures + (isExplained ? $"{Environment.NewLine}{page} explains seed {first.Seed}." : ""));
     }
 
-    /// <summary>Writes lines for the logger in tests/Fixtures/Progress.</summary>
+    /// <summary>The runner counts only tests, and this one takes most of the time.</summary>
     private static void RunWithProgress(SeedSweep sweep)
     {
-        var reported = 0;
+        var sinceLine = Stopwatch.StartNew();
         sweep.Run(_ =>
         {
             StuckTestsAttribute.NoteProgress();
-            if (sweep.Finished >= reported + SeedsPerLine)
-                Report();
+            if (sinceLine.Elapsed < _timeBetweenLines)
+                return;
+            sinceLine.Restart();
+            StuckTestsAttribute.Tell($"{sweep.ReadProgress()}");
         });
-        Report();
-
-        void Report()
-        {
-            reported = sweep.Finished;
-            Console.WriteLine($"progress: {sweep.ReadProgress()}");
-        }
     }
 
     private static string Describe(SeedResult result) =>

@@ -67,6 +67,39 @@ public sealed partial class ExplanationPageTests(Browser browser) : IClassFixtur
     }
 
     [BrowserFact]
+    public async Task Different_keys_and_values_do_not_look_the_same()
+    {
+        await using var page = await ShowStaleReadAsync("k ", @"a\u00a0b\u3164\udb40\udc41", @"a\\x09b\t");
+
+        var text = Assert.Single(await page.RenderedAsync(".why"));
+        Assert.All(
+            [@"""a\xA0b\u3164\U000E0041""", @"""a\x5Cx09b\x09""", "\"k \""],
+            shown => Assert.Contains(shown, text, StringComparison.Ordinal));
+    }
+
+    [BrowserFact]
+    public async Task The_parts_of_a_value_from_right_to_left_keep_their_order()
+    {
+        await using var page = await ShowStaleReadAsync("תל-אביב", "ג'ירפה", "مرحبا 123 بالعالم");
+
+        foreach (var (first, last) in new[] { ("תל", "אביב"), ("ג", "ירפה"), ("مرحبا", "بالعالم") })
+            Assert.True(await LeftOfAsync(first) > await LeftOfAsync(last), $"{first} stands left of {last}");
+
+        Task<double> LeftOfAsync(string word) => page.EvaluateFunctionAsync<double>(
+            """
+            word => {
+              const text = [...document.querySelectorAll('ol bdi')].map(each => each.firstChild)
+                .find(each => each.data.includes(word));
+              const range = new Range();
+              range.setStart(text, text.data.indexOf(word));
+              range.setEnd(text, text.data.indexOf(word) + word.length);
+              return range.getBoundingClientRect().left;
+            }
+            """,
+            word);
+    }
+
+    [BrowserFact]
     public async Task An_Arabic_key_does_not_reverse_the_times()
     {
         await using var page = await ShowStaleReadAsync("مفتاح", "1", "2");

@@ -126,8 +126,8 @@ public sealed class FileDiskFaultTests : IDisposable
         log.Log(LogLevel.Information, default, "first", null, static (text, _) => text);
         DiskFaultLibrary.SetHere("write ENOSPC");
         log.Log(LogLevel.Information, default, "second", null, static (text, _) => text);
-        DiskFaultLibrary.SetHere();
         logging.Dispose();
+        DiskFaultLibrary.SetHere();
         Assert.Contains("No space left on device", console.ToString(), StringComparison.Ordinal);
         return Task.CompletedTask;
     }

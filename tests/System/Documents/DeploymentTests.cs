@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
 using RaftKv.Rigs;
@@ -15,15 +16,8 @@ public sealed partial class DeploymentTests
     public async Task The_alerts_pass_their_tests()
     {
         var tests = Path.Combine(Repository.Root, "deploy", "prometheus", "raftkv-alerts-test.yml");
-        using var promtool = Process.Start(new ProcessStartInfo("promtool", ["test", "rules", tests])
-        {
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!;
-        var output = await Task.WhenAll(
-            promtool.StandardOutput.ReadToEndAsync(), promtool.StandardError.ReadToEndAsync());
-        await promtool.WaitForExitAsync();
-        Assert.True(promtool.ExitCode == 0, string.Concat(output));
+        var promtool = await Process.RunAndCaptureTextAsync("promtool", ["test", "rules", tests]);
+        Assert.True(promtool.ExitStatus.ExitCode == 0, promtool.StandardOutput + promtool.StandardError);
     }
 
     [Fact]
@@ -85,7 +79,7 @@ public sealed partial class DeploymentTests
             .Replace("exec /app/RaftKv.Node", "exec echo $RAFTKV_Id", StringComparison.Ordinal)
             .Replace("/app/RaftKv.Node", "node", StringComparison.Ordinal)
             .Replace("/data/raftkv", $"'{volume.File("raftkv")}'", StringComparison.Ordinal);
-        using var shell = Process.Start(new ProcessStartInfo("sh", ["-ec", $"{FakeNode}\n{script}"])
+        return Process.RunAndCaptureText(new ProcessStartInfo("sh", ["-ec", $"{FakeNode}\n{script}"])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
@@ -98,8 +92,7 @@ public sealed partial class DeploymentTests
                 ["RAFTKV_Members__4"] = "raftkv-2.raftkv:7001",
                 ["RAFTKV_Members__10"] = "raftkv-10.raftkv:7001",
             },
-        })!;
-        return shell.StandardOutput.ReadToEnd();
+        }).StandardOutput;
     }
 
     [GeneratedRegex("RAFTKV(_[A-Za-z]+)+")]
@@ -112,7 +105,9 @@ public sealed partial class DeploymentTests
     [AttributeUsage(AttributeTargets.Method)]
     private sealed class PromtoolFactAttribute : FactAttribute
     {
-        public PromtoolFactAttribute() => Skip = (Environment.GetEnvironmentVariable("PATH") ?? "")
+        public PromtoolFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+            : base(file, line) =>
+            Skip = (Environment.GetEnvironmentVariable("PATH") ?? "")
             .Split(Path.PathSeparator).Any(directory => File.Exists(Path.Combine(directory, "promtool")))
             ? null
             : "promtool is not installed.";

@@ -74,14 +74,13 @@ internal sealed class PageProgram(string text) : IDisposable
 
     private (int ExitCode, string Output) Run(params string[] arguments)
     {
-        using var process = Process.Start(new ProcessStartInfo("dotnet", arguments)
+        var run = Process.RunAndCaptureText(new ProcessStartInfo("dotnet", arguments)
         {
             RedirectStandardOutput = true,
+            RedirectStandardError = true,
             WorkingDirectory = Path.GetDirectoryName(Assembly),
-        })!;
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return (process.ExitCode, output);
+        });
+        return (run.ExitStatus.ExitCode, run.StandardOutput);
     }
 
     /// <summary>Finds the compiler of the newest SDK next to the runtime of this test.</summary>

@@ -39,14 +39,12 @@ public sealed class SampleRunTests
     private static async Task<string> RunAsync(params string[] arguments)
     {
         using var directory = new TemporaryDirectory();
-        using var process = Process.Start(new ProcessStartInfo("dotnet", arguments)
+        var run = await Process.RunAndCaptureTextAsync(new ProcessStartInfo("dotnet", arguments)
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
             WorkingDirectory = directory.File(""),
-        })!;
-        var (output, error) = (process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
-        return (await output + await error).ReplaceLineEndings("\n");
+        });
+        return (run.StandardOutput + run.StandardError).ReplaceLineEndings("\n");
     }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.SystemTests.Etcd;
@@ -88,5 +89,7 @@ internal sealed class Etcdctl : IDisposable
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class EtcdctlFactAttribute : FactAttribute
 {
-    public EtcdctlFactAttribute() => Skip = Etcdctl.Missing;
+    public EtcdctlFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = Etcdctl.Missing;
 }

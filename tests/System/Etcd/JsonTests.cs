@@ -40,6 +40,18 @@ public sealed class JsonTests(EtcdNode node) : IClassFixture<EtcdNode>
         Assert.Equal([0xFB, 0xFF], RangeResponse.Parser.ParseJson(found).Kvs.Single().Value.ToByteArray());
     }
 
+    /// <summary>One of these lengths fills Kestrel's first buffer exactly, whatever the header's ids are.</summary>
+    [Fact]
+    public async Task A_stream_begins_with_a_response_of_any_length()
+    {
+        for (var digits = 1; digits <= 19; digits++)
+        {
+            var id = "4" + new string('0', digits - 1);
+            var (status, body) = await node.PostAsync("v3/lease/keepalive", $$"""{"ID": "{{id}}"}""");
+            Assert.Equal((200, id), (status, (string?)JsonNode.Parse(body)!["result"]!["ID"]));
+        }
+    }
+
     [Fact]
     public async Task The_body_null_is_an_empty_request() =>
         Assert.Equal(200, (await node.PostAsync("v3/lease/leases", "null")).Status);

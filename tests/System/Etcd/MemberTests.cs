@@ -29,6 +29,8 @@ public sealed class MemberTests
 
         await cluster.StopAsync(2);
         await cluster.StopAsync(3);
+        // The watch could not resume without this report, because its revision is compacted.
+        Assert.Empty((await strict.ReadAsync().WaitAsync(TimeSpan.FromSeconds(20)))!.Events);
         Assert.Equal(NoLeader, await FailureAsync(strict.ReadAsync().WaitAsync(TimeSpan.FromSeconds(20))));
         // The server reuses the buffers of the stream for these calls.
         line.Serializable = true;
@@ -69,8 +71,6 @@ public sealed class MemberTests
         await LockAsync(cluster[1]);
         var waiting = LockAsync(cluster[4]);
         await ChangeAsync("Remove", new MemberRemoveRequest { ID = added.ID }, MemberRemoveResponse.Parser);
-        // The locks have raised the revision, so the watch gets a last progress report.
-        Assert.Empty((await watch.ReadAsync().WaitAsync(TimeSpan.FromSeconds(20)))!.Events);
         Assert.Equal(
             "14 etcdserver: server stopped", await FailureAsync(watch.ReadAsync().WaitAsync(TimeSpan.FromSeconds(20))));
         Assert.StartsWith("14 ", await FailureAsync(waiting), StringComparison.Ordinal);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.SystemTests.Etcd;
@@ -6,7 +7,8 @@ namespace RaftKv.SystemTests.Etcd;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class ProxyFactAttribute : FactAttribute
 {
-    public ProxyFactAttribute(string program)
+    public ProxyFactAttribute(string program, [CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line)
     {
         Program = program;
         Skip = Find(program) is null ? $"{program} is not installed." : Etcdctl.Missing;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using RaftKv.Etcd.Protocol;
 using RaftKv.SystemTests.Node;
 using Xunit;
@@ -55,7 +56,8 @@ public sealed class PythonClientTests
     [AttributeUsage(AttributeTargets.Method)]
     private sealed class Etcd3FactAttribute : FactAttribute
     {
-        public Etcd3FactAttribute() =>
+        public Etcd3FactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+            : base(file, line) =>
             Skip = Directory.Exists("/usr/lib/python3/dist-packages/etcd3") ? null : "python3-etcd3 is not installed.";
     }
 }

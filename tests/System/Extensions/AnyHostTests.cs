@@ -133,7 +133,7 @@ public sealed class AnyHostTests(ClassStore store) : IClassFixture<ClassStore>
     [Fact]
     public async Task A_window_starts_and_stops_a_class_whose_check_has_the_chosen_status_and_tags()
     {
-        using var server = new ClassStore();
+        await using var server = new ClassStore();
         await Window.RunAsync(window =>
         {
             server.Host.Start();
@@ -141,7 +141,7 @@ public sealed class AnyHostTests(ClassStore store) : IClassFixture<ClassStore>
             server.Host.Dispose();
         }).WaitAsync(TimeSpan.FromMinutes(1));
 
-        using var unstarted = new ClassStore();
+        await using var unstarted = new ClassStore();
         var checks = unstarted.Host.Services.GetRequiredService<HealthCheckService>();
         var report = await checks.CheckHealthAsync(check => check.Tags.Contains("ready"));
         Assert.Equal(HealthStatus.Degraded, report.Status);

@@ -10,7 +10,7 @@ using Xunit;
 namespace RaftKv.SystemTests.Extensions;
 
 /// <summary>A real host with the only server of a class. It also has keys and locks.</summary>
-public sealed class ClassStore : IAsyncLifetime, IDisposable
+public sealed class ClassStore : IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();
 
@@ -29,7 +29,7 @@ public sealed class ClassStore : IAsyncLifetime, IDisposable
 
     internal Clerk Clerk => Host.Services.GetRequiredKeyedService<Clerk>(typeof(Tally));
 
-    public async Task InitializeAsync()
+    public async ValueTask InitializeAsync()
     {
         await Host.StartAsync();
         await Clerk.GrantLeaseAsync(TimeSpan.FromSeconds(1));
@@ -37,10 +37,9 @@ public sealed class ClassStore : IAsyncLifetime, IDisposable
         await Eventually.EqualsAsync(1, () => tally.CallAsync(t => t.Add()));
     }
 
-    public Task DisposeAsync() => Host.StopAsync();
-
-    public void Dispose()
+    public async ValueTask DisposeAsync()
     {
+        await Host.StopAsync();
         Host.Dispose();
         _directory.Dispose();
     }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.SystemTests.Faults;
@@ -6,12 +7,16 @@ namespace RaftKv.SystemTests.Faults;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class DiskFaultFactAttribute : FactAttribute
 {
-    public DiskFaultFactAttribute() => Skip = DiskFaultLibrary.Missing;
+    public DiskFaultFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = DiskFaultLibrary.Missing;
 }
 
 /// <summary>A theory that needs <see cref="DiskFaultLibrary"/>; skipped where that cannot be used.</summary>
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class DiskFaultTheoryAttribute : TheoryAttribute
 {
-    public DiskFaultTheoryAttribute() => Skip = DiskFaultLibrary.Missing;
+    public DiskFaultTheoryAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = DiskFaultLibrary.Missing;
 }

@@ -1,12 +1,15 @@
 using System.Diagnostics;
 using System.Reflection;
 using Xunit;
+using Xunit.MicrosoftTestingPlatform;
 
 namespace RaftKv.SystemTests.Faults;
 
 /// <summary>Runs a part of a test in a process of its own, in which disk calls can fail.</summary>
 internal static class FaultyProcess
 {
+    private const string Command = "run-method";
+
     /// <summary>
     /// Runs a static method in a new process and passes on its failure. The method calls
     /// <see cref="DiskFaultLibrary.SetHere"/> to make calls fail.
@@ -21,30 +24,27 @@ internal static class FaultyProcess
         faults.Set(rule);
         var method = work.Method;
         var start = new ProcessStartInfo(
-            "dotnet", [method.DeclaringType!.Assembly.Location, method.DeclaringType.FullName!, method.Name, folder])
+            "dotnet",
+            [method.DeclaringType!.Assembly.Location, Command, method.DeclaringType.FullName!, method.Name, folder])
         {
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
         foreach (var (name, value) in faults.Variables)
             start.Environment[name] = value;
-        using var process = Process.Start(start)!;
-        var output = await Task.WhenAll(
-            process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync());
-        await process.WaitForExitAsync();
+        var run = await Process.RunAndCaptureTextAsync(start);
         Assert.True(
-            process.ExitCode == exitCode,
-            $"{method.Name} ended with {process.ExitCode}, not {exitCode}:\n{string.Concat(output)}");
+            run.ExitStatus.ExitCode == exitCode,
+            $"{method.Name} ended with {run.ExitStatus.ExitCode}, not {exitCode}:\n"
+            + run.StandardOutput + run.StandardError);
     }
 
-    /// <summary>The entry point of the new process.</summary>
+    /// <summary>The entry point of the new process, and of the tests.</summary>
     public static async Task<int> Main(string[] arguments)
     {
-        if (arguments is not [var type, var method, var folder])
-        {
-            await Console.Error.WriteLineAsync("Run the tests with `dotnet test`.");
-            return 2;
-        }
+        if (arguments is not [Command, var type, var method, var folder])
+            return await TestPlatformTestFramework.RunAsync(
+                arguments, SelfRegisteredExtensions.AddSelfRegisteredExtensions);
 
         const BindingFlags Any = BindingFlags.Static | BindingFlags.Public | BindingFlags.NonPublic;
         var work = typeof(FaultyProcess).Assembly.GetType(type)!.GetMethod(method, Any)!;

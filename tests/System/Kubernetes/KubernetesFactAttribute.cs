@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.SystemTests.Kubernetes;
@@ -6,5 +7,7 @@ namespace RaftKv.SystemTests.Kubernetes;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class KubernetesFactAttribute : FactAttribute
 {
-    public KubernetesFactAttribute() => Skip = ControlPlane.Programs is null ? "Kubernetes is not installed." : null;
+    public KubernetesFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = ControlPlane.Programs is null ? "Kubernetes is not installed." : null;
 }

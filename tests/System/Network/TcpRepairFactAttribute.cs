@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.SystemTests.Network;
@@ -9,7 +10,8 @@ internal sealed class TcpRepairFactAttribute : FactAttribute
 {
     private const int TcpRepair = 19;
 
-    public TcpRepairFactAttribute() =>
+    public TcpRepairFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
         Skip = OperatingSystem.IsLinux() && IsPermitted() ? null : "This test needs Linux and CAP_NET_ADMIN.";
 
     /// <summary>Makes a socket close without telling its peer.</summary>

@@ -79,7 +79,7 @@ public sealed class CommandLineTests
     [InlineData("serve --member 1", "--member")]
     [InlineData("serve --member 1=a:1 --member 1=b:1", "--member 1=b:1")]
     [InlineData("serve --store BTree", "Store must be HashMap or SkipList, but is 'BTree'")]
-    [InlineData("serve --pre-vote maybe", "PreVote: Failed to convert configuration value 'maybe'")]
+    [InlineData("serve --pre-vote maybe", "PreVote must be true or false, but is 'maybe'")]
     [InlineData("serve --no-such-option 1", "Unrecognized command or argument '--no-such-option'.")]
     [InlineData("client get --tiemout 5 key", "`client get`. Did you mean --timeout?")]
     [InlineData("client putt key", "Unrecognized command or argument 'putt'.")]

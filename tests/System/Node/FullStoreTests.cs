@@ -1,4 +1,5 @@
 using RaftKv.Client;
+using RaftKv.Node.Commands;
 using RaftKv.Node.Startup;
 using Xunit;
 
@@ -35,6 +36,10 @@ public sealed class FullStoreTests : IDisposable
             });
             Assert.Contains("the store is full", refusal.Message, StringComparison.Ordinal);
             Assert.InRange(keys, 15, 20);
+            using var status = new StringWriter();
+            string[] command = ["client", "--endpoints", _options.Members["1"], "--timeout", "60", "status"];
+            Assert.Equal(ExitCode.Failed, await NodeCommandLine.RunAsync(command, status, status));
+            Assert.Contains("the store is full", $"{status}", StringComparison.Ordinal);
         });
 
         await RunAsync(async clerk =>

@@ -20,12 +20,13 @@ public sealed class HttpPagesTests : IAsyncLifetime
     private readonly IPEndPoint _address = new(IPAddress.Loopback, LoopbackPorts.First(1));
     private HttpPages? _http;
 
-    public async Task InitializeAsync() => _http = await HttpPages.StartAsync(_address, _pages, NullLogger.Instance);
+    public async ValueTask InitializeAsync() =>
+        _http = await HttpPages.StartAsync(_address, _pages, NullLogger.Instance);
 
-    public Task DisposeAsync()
+    public ValueTask DisposeAsync()
     {
         _http!.Dispose();
-        return Task.CompletedTask;
+        return ValueTask.CompletedTask;
     }
 
     [Theory]

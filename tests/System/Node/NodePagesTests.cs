@@ -15,7 +15,7 @@ using Xunit;
 namespace RaftKv.SystemTests.Node;
 
 /// <summary>The HTTP pages of a node.</summary>
-public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
+public sealed partial class NodePagesTests : IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly HttpClient _http = new() { Timeout = TimeSpan.FromMinutes(1) };
@@ -23,15 +23,9 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
     private readonly int _port = LoopbackPorts.First(4);
     private readonly List<(LocalMachine Machine, NodeMetrics Metrics, NodePages Pages, KvServer Server)> _nodes = [];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public void Dispose()
-    {
-        _http.Dispose();
-        _directory.Dispose();
-    }
-
-    public async Task DisposeAsync()
+    public async ValueTask DisposeAsync()
     {
         foreach (var (machine, metrics, pages, server) in _nodes)
         {
@@ -44,6 +38,9 @@ public sealed partial class NodePagesTests : IAsyncLifetime, IDisposable
             });
             machine.Dispose();
         }
+
+        _http.Dispose();
+        _directory.Dispose();
     }
 
     [Fact]

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using System.Text.RegularExpressions;
 using RaftKv.Node.Startup;
 using Xunit;
@@ -53,7 +54,7 @@ internal sealed partial class ProgramProcess : IDisposable
     /// </summary>
     public async Task<int> EndAsync()
     {
-        _process.Signal("TERM");
+        _process.Signal(PosixSignal.SIGTERM);
         return await ExitCodeAsync();
     }
 

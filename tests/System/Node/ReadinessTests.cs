@@ -26,6 +26,7 @@ public sealed class ReadinessTests : IDisposable
             nodes.DiskFaults(id).Set("fsync HANG");
             await AnswersAsync(nodes, id, 503, "[-]disk failed: a flush has not ended for ");
             Assert.Equal("[+]loop ok\n", await _http.GetStringAsync(nodes.Page(id, "livez")));
+            Assert.Contains((await nodes.StatusAsync(id)).Faults, fault => fault.Contains("a flush has not ended"));
             nodes.DiskFaults(id).Set();
             await AnswersAsync(nodes, id, 200, "[+]disk ok\n");
         }

@@ -107,13 +107,13 @@ public sealed class RevocationTests : IDisposable
         var client = new TlsCredentials(_company.Files("nodes", "short.client"), NullLogger.Instance);
 
         // The open stream of a watch would last for ever.
-        await WatchUntilClosedAsync();
+        Assert.Contains("no longer trusted", await WatchUntilClosedAsync(), StringComparison.Ordinal);
         Assert.Contains(log.Lines, line => line.Contains("closes the connection", StringComparison.Ordinal));
         await WatchUntilClosedAsync();
         await Eventually.HoldsAsync("the refusal is logged", () => log.Lines.Any(
             line => line.Contains("short.client) is refused: it has expired", StringComparison.Ordinal)));
 
-        async Task WatchUntilClosedAsync()
+        async Task<string> WatchUntilClosedAsync()
         {
             const string Watch = """{"create_request":{"key":"aw=="}}""";
             using var patience = new CancellationTokenSource(TimeSpan.FromMinutes(3));
@@ -121,17 +121,20 @@ public sealed class RevocationTests : IDisposable
             await socket.ConnectAsync(port, patience.Token);
             await using var stream = new SslStream(socket.GetStream());
             var request = $"POST /v3/watch HTTP/1.1\r\nHost: n\r\nContent-Length: {Watch.Length}\r\n\r\n{Watch}";
+            using var received = new MemoryStream();
             try
             {
                 await stream.AuthenticateAsClientAsync(
                     client.CreateHandshake().ClientOptions("127.0.0.1"), patience.Token);
                 await stream.WriteAsync(System.Text.Encoding.ASCII.GetBytes(request), patience.Token);
-                await stream.CopyToAsync(Stream.Null, patience.Token);
+                await stream.CopyToAsync(received, patience.Token);
             }
             catch (IOException)
             {
                 // A reset also ends the connection.
             }
+
+            return System.Text.Encoding.UTF8.GetString(received.ToArray());
         }
     }
 

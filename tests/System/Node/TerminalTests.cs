@@ -136,10 +136,9 @@ public sealed class TerminalTests : IDisposable
             try 'raftkv client watch k --pre'
             """;
 
-        using var bash = Process.Start(new ProcessStartInfo("bash", ["-c", script]) { RedirectStandardOutput = true })!;
+        var bash = await Process.RunAndCaptureTextAsync("bash", ["-c", script]);
 
-        Assert.Matches(
-            "^client cluster\n.*--json.* grant keep-alive .*\n--prefix\n$", await bash.StandardOutput.ReadToEndAsync());
+        Assert.Matches("^client cluster\n.*--json.* grant keep-alive .*\n--prefix\n$", bash.StandardOutput);
     }
 
     private static async Task<string> CommandAsync(string[] arguments)

@@ -1,7 +1,6 @@
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace RaftKv.SystemTests.Programs;
 

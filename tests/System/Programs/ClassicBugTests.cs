@@ -2,7 +2,6 @@ using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using Xunit;
-using Xunit.Abstractions;
 using static RaftKv.SystemTests.Programs.SmallSystems;
 
 namespace RaftKv.SystemTests.Programs;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
@@ -65,16 +66,16 @@ public sealed class ComparisonTests(SharedWorkers workers)
         using var directory = new TemporaryDirectory();
         prepare?.Invoke(directory.File(""));
         string[] command = [SmallSystems.Program, .. arguments.Split(' ')];
-        using var process = Process.Start(new ProcessStartInfo("dotnet", command)
+        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10));
+        var start = new ProcessStartInfo("dotnet", command)
         {
             RedirectStandardOutput = true,
+            RedirectStandardError = true,
             Environment = { ["FOLDER"] = directory.File(""), [$"ConnectionStrings__{server.Name}"] = address },
-        })!;
-        using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(10));
-        using var ending = deadline.Token.Register(process.Kill);
-        var real = (await process.StandardOutput.ReadToEndAsync()).TrimEnd('\n').Split('\n');
-        await process.WaitForExitAsync();
-        Assert.Equal(0, process.ExitCode);
+        };
+        var run = await Process.RunAndCaptureTextAsync(start, deadline.Token);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardError);
+        var real = run.StandardOutput.TrimEnd('\n').Split('\n');
 
         var options = new ProgramOptions
         {
@@ -128,6 +129,7 @@ internal sealed class RabbitMqFactAttribute : FactAttribute
 {
     public const string Programs = "/usr/lib/rabbitmq/bin";
 
-    public RabbitMqFactAttribute() =>
+    public RabbitMqFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
         Skip = Directory.Exists(Programs) ? null : "RabbitMQ is not installed: apt-get install rabbitmq-server";
 }

@@ -87,7 +87,7 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
     [InlineData("udp", "does not support UDP. Use TCP")]
     [InlineData("mapping", "does not support memory-mapped files (MMap). Use FileStream")]
     [InlineData("library", "does not support the native library fast_device. Choose a managed")]
-    [InlineData("file", "xunit.assert.dll, which is not in the program's deps.json. Add a reference")]
+    [InlineData("file", "xunit.v3.assert.dll, which is not in the program's deps.json. Add a reference")]
     [InlineData("bytes", "does not support loading an assembly from memory or from a stream. Generate")]
     public void A_refusal_names_the_feature_the_caller_and_a_way_round(string feature, string message)
     {
@@ -99,7 +99,7 @@ public sealed class EscapeTests : IClassFixture<SharedWorkers>, IDisposable
     /// <summary>It stands beside the program, and the test project's deps.json lists it.</summary>
     [ProgramFact]
     public void An_assembly_of_the_test_project_cannot_be_loaded_by_name() => Assert.Contains(
-        "FileNotFoundException: Could not load file or assembly 'xunit.assert",
+        "FileNotFoundException: Could not load file or assembly 'xunit.v3.assert",
         _workers.Run(Options("uses", "name"), 1).Single().Violation, StringComparison.Ordinal);
 
     [ProgramFact]

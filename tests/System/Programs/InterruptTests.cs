@@ -30,8 +30,8 @@ public sealed class InterruptTests
             id = Directory.EnumerateDirectories("/proc").Where(HasMark).Select(Path.GetFileName).FirstOrDefault();
 
         Assert.NotNull(id);
-        using (var kill = Process.Start("kill", ["-s", "TERM", id]))
-            await kill.WaitForExitAsync();
+        using (var process = Process.GetProcessById(int.Parse(id)))
+            process.Signal(System.Runtime.InteropServices.PosixSignal.SIGTERM);
 
         var signalled = await run;
         Assert.Equal(worker.Run(1).TraceHash, signalled.TraceHash);

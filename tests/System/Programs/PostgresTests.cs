@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Programs;
@@ -163,6 +164,7 @@ public sealed class PostgresTests
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class PostgresFactAttribute : FactAttribute
 {
-    public PostgresFactAttribute() =>
+    public PostgresFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
         Skip = ProgramFactAttribute.Missing ?? (PostgresServer.Programs is null ? PostgresServer.HowToInstall : null);
 }

@@ -43,9 +43,7 @@ public sealed class PsqlTests
         {
             var command = $"{worker.PsqlCommands.Single()} -XAt -c 'DELETE FROM stock' "
                 + "-c 'SELECT items, now() FROM stock' 2>&1";
-            using var psql = Process.Start(
-                new ProcessStartInfo("/bin/sh", ["-c", command]) { RedirectStandardOutput = true })!;
-            answers.Add(psql.StandardOutput.ReadToEnd());
+            answers.Add(Process.RunAndCaptureText("/bin/sh", ["-c", command]).StandardOutput);
         }
     }
 

@@ -3,7 +3,6 @@ using RaftKv.Sim;
 using RaftKv.Sim.Programs;
 using RaftKv.SystemTests.Documents;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace RaftKv.SystemTests.Programs;
 

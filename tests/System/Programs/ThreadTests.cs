@@ -25,13 +25,10 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
     [InlineData("SocketMembers")]
     public async Task Calls_have_the_results_of_the_real_runtime(string calls)
     {
-        var start = new ProcessStartInfo("dotnet", [_program, calls, "Print"]) { RedirectStandardOutput = true };
-        using var process = Process.Start(start)!;
         using var deadline = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        using var ending = deadline.Token.Register(process.Kill);
-        var real = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.Equal(0, process.ExitCode);
+        var run = await Process.RunAndCaptureTextAsync("dotnet", [_program, calls, "Print"], deadline.Token);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardError);
+        var real = run.StandardOutput;
 
         foreach (var simulated in workers.Trace(Client($"{calls} Print", FaultKinds.Threads), seeds: 12))
         {
@@ -217,6 +214,7 @@ public sealed class ThreadTests(SharedWorkers workers) : IClassFixture<SharedWor
 
     [ProgramTheory]
     [InlineData("LostExceptionAsync", @"^no unhandled exception: .*awaited threw FormatException.*\n.*LostException")]
+    [InlineData("LostInLinqAsync", @"^no unhandled exception: .*awaited threw InvalidOperationException")]
     [InlineData("HarmlessExceptionsAsync", "^$")]
     public void Only_an_exception_of_the_own_code_that_nobody_sees_fails_the_seed(string name, string violation) =>
         Assert.Matches(violation, $"{workers.Run(Client($"Hangs {name}", FaultKinds.None), 1).Single().Violation}");

@@ -127,7 +127,7 @@ public sealed class VerdictTests(SharedWorkers workers) : IClassFixture<SharedWo
 
     [ProgramTheory]
     [InlineData("version", "xUnit.net")]
-    [InlineData("assembly-name", "xunit.assert")]
+    [InlineData("assembly-name", "xunit.v3.assert")]
     [InlineData("many-assemblies", "xUnit.net")]
     [InlineData("network-changes", "True")]
     public void What_popular_packages_ask_at_their_start_fails_no_seed(string feature, string answer)

@@ -54,6 +54,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("63d0f2d")]
     [InlineData("f30f851")]
     [InlineData("a732600")]
+    [InlineData("0eae8c94")]
     public async Task The_member_with_a_log_directory_opens_with_its_users_in_force(string release)
     {
         var files = Unpack($"{release}-etcd");
@@ -104,6 +105,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
             [
                 "--urls=http://127.0.0.1:0", $"--contentRoot={_directory.Path}", "--Bookings:Id=1",
                 $"--Bookings:DataDirectory={_directory.File("data")}", $"--Bookings:Members:1={Address}",
+                .. AcceptRuntime("Bookings", "e9dd8e5", fromBackup),
             ]);
         await node.PrintsAsync("serves Bookings");
         await using var clerk = RaftKvClient.Connect(Address);
@@ -133,6 +135,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("f30f851", true)]
     [InlineData("a732600", false)]
     [InlineData("a732600", true)]
+    [InlineData("0eae8c94", false)]
+    [InlineData("0eae8c94", true)]
     public async Task The_job_queue_opens_with_its_jobs_and_runs_its_overdue_timers(string release, bool fromBackup)
     {
         Unpack($"{release}-class");
@@ -147,6 +151,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
             [
                 $"--urls={ClientUrl}", $"--contentRoot={_directory.Path}", "--Jobs:Id=1",
                 $"--Jobs:DataDirectory={_directory.File("data")}", $"--Jobs:Members:1={Address}",
+                .. AcceptRuntime("Jobs", release, fromBackup),
             ]);
         await node.PrintsAsync("Application started");
 
@@ -166,6 +171,8 @@ public sealed class LaterReleasesNodeTests : IDisposable
     [InlineData("f30f851", true)]
     [InlineData("a732600", false)]
     [InlineData("a732600", true)]
+    [InlineData("0eae8c94", false)]
+    [InlineData("0eae8c94", true)]
     public async Task The_hosted_state_machine_opens_with_its_payments(string release, bool fromBackup)
     {
         Unpack($"{release}-ledger");
@@ -181,6 +188,7 @@ public sealed class LaterReleasesNodeTests : IDisposable
             [
                 $"--urls={ClientUrl}", $"--contentRoot={_directory.Path}", "--Raft:Id=1",
                 $"--Raft:DataDirectory={_directory.File("data")}", $"--Raft:Members:1={Address}",
+                .. AcceptRuntime("Raft", release, fromBackup),
             ]);
         await node.PrintsAsync("Application started");
 
@@ -223,6 +231,10 @@ public sealed class LaterReleasesNodeTests : IDisposable
 
         await AssertKeysAsync(files["expected.txt"]);
     }
+
+    /// <summary>The logs of 0.12.0 and older have commands that have run under an older .NET.</summary>
+    private static string[] AcceptRuntime(string section, string release, bool fromBackup) =>
+        fromBackup || release == "0eae8c94" ? [] : [$"--{section}:AcceptRuntime={Environment.Version.Major}"];
 
     private static string Text(JsonNode? base64) =>
         Encoding.UTF8.GetString(Convert.FromBase64String((string?)base64 ?? ""));

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using RaftKv.Rigs;
@@ -76,12 +77,9 @@ public sealed class CultureTests
             RedirectStandardError = true,
             Environment = { ["LANG"] = "tr_TR.UTF-8", ["LC_ALL"] = "tr_TR.UTF-8" },
         };
-        using var process = Process.Start(start)!;
-        var errors = process.StandardError.ReadToEndAsync();
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        Assert.True(process.ExitCode == 0, errors.Result);
-        return JsonElement.Parse(output.TrimEnd().Split('\n')[^1]).GetProperty("hash").GetString();
+        var run = Process.RunAndCaptureText(start);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardError);
+        return JsonElement.Parse(run.StandardOutput.TrimEnd().Split('\n')[^1]).GetProperty("hash").GetString();
     }
 }
 
@@ -89,7 +87,9 @@ public sealed class CultureTests
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class IcuFactAttribute : FactAttribute
 {
-    public IcuFactAttribute() => Skip = !OperatingSystem.IsLinux()
+    public IcuFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = !OperatingSystem.IsLinux()
         || Enumerable.Range(60, 60).Any(version => NativeLibrary.TryLoad($"libicuuc.so.{version}", out _))
         ? null
         : "ICU is not installed.";

@@ -28,13 +28,12 @@ public sealed class ProcessDeterminismTests
                 Repository.ProgramOf("RaftKv.Sim"), "sweep", "--seeds", "1..24", "--jobs", jobs, "--json",
             },
             RedirectStandardOutput = true,
+            RedirectStandardError = true,
         };
         foreach (var variable in environment)
             start.Environment[variable.Split('=')[0]] = variable.Split('=')[1];
-        using var process = Process.Start(start)!;
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        Assert.Equal(0, process.ExitCode);
-        return JsonElement.Parse(output.TrimEnd().Split('\n')[^1]).GetProperty("hash").GetString()!;
+        var run = Process.RunAndCaptureText(start);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardError);
+        return JsonElement.Parse(run.StandardOutput.TrimEnd().Split('\n')[^1]).GetProperty("hash").GetString()!;
     }
 }

@@ -4,7 +4,6 @@ using RaftKv.Rigs;
 using RaftKv.Sim;
 using RaftKv.Sim.Seeds;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace RaftKv.SystemTests.Seeds;
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using PuppeteerSharp;
 using Xunit;
 
@@ -52,9 +53,9 @@ public sealed class Browser : IAsyncLifetime
         return page;
     }
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => _browser?.DisposeAsync().AsTask() ?? Task.CompletedTask;
+    public ValueTask DisposeAsync() => _browser?.DisposeAsync() ?? ValueTask.CompletedTask;
 }
 
 /// <summary>A test that needs a <see cref="Browser"/>; skipped where none is installed.</summary>
@@ -62,7 +63,12 @@ public sealed class Browser : IAsyncLifetime
 internal sealed class BrowserFactAttribute : FactAttribute
 {
     /// <param name="needsChromium">Whether the test emulates touch or a preference, or receives a download.</param>
-    public BrowserFactAttribute(bool needsChromium = false) => Skip =
+    /// <param name="file">The file of the test.</param>
+    /// <param name="line">Its line.</param>
+    public BrowserFactAttribute(
+        bool needsChromium = false, [CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip =
         Browser.Program is null ? "The browser is not installed. Debian has the packages chromium and firefox-esr."
         : needsChromium && Browser.IsFirefox ? "This test needs Chromium's DevTools protocol."
         : null;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Xunit;
 
 namespace RaftKv.SystemTests.Sim;
@@ -6,7 +7,9 @@ namespace RaftKv.SystemTests.Sim;
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class RewritingFactAttribute : FactAttribute
 {
-    public RewritingFactAttribute() => Skip = Environment.GetEnvironmentVariable("RAFTKV_REWRITE_PICTURES") == "1"
+    public RewritingFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = Environment.GetEnvironmentVariable("RAFTKV_REWRITE_PICTURES") == "1"
         ? null
         : "Set RAFTKV_REWRITE_PICTURES=1 to take the pictures again.";
 }

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
+using Microsoft.Extensions.Caching.Distributed;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -13,8 +14,10 @@ using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Extensions;
+using RaftKv.Hosting.Disk;
 using RaftKv.Maintenance;
 using RaftKv.Rigs;
+using RaftKv.Storage;
 using RaftKv.SystemTests.Node;
 using Xunit;
 
@@ -66,7 +69,63 @@ public sealed class ClassHostTests : IDisposable
         var client = host.Services.GetRequiredService<ReplicatedClient<VersionedCounter>>();
         Assert.Equal(8, await client.CallAsync(c => c.Add(1)));
         Assert.Single(log.Lines, line => line.Contains("both have the cluster id", StringComparison.Ordinal));
+        Assert.Null(host.Services.GetService<Clerk>());
         await host.StopAsync();
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task The_clerk_of_the_only_class_needs_no_key_unless_there_is_another(bool? otherComesFirst)
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var elsewhere = $"127.0.0.1:{_firstPort + 1}";
+        if (otherComesFirst == true)
+            builder.Services.AddRaftKv(elsewhere);
+        builder.Services.AddRaftKvCache().AddReplicated<VersionedCounter>(Options(1, members: 1, "Start=Init"));
+        if (otherComesFirst == false)
+            builder.Services.AddRaftKv(elsewhere);
+        using var host = builder.Build();
+        await host.StartAsync();
+
+        var own = host.Services.GetRequiredKeyedService<Clerk>(typeof(VersionedCounter));
+        Assert.Equal(otherComesFirst is null, own == host.Services.GetRequiredService<Clerk>());
+        Assert.Same(host.Services.GetRequiredService<Clerk>(), host.Services.GetRequiredService<IClerk>());
+        if (otherComesFirst is null)
+        {
+            await host.Services.GetRequiredService<IDistributedCache>().SetStringAsync("cart", "tea");
+            Assert.Single((await own.ScanAsync("cache/")).Items);
+        }
+
+        await host.StopAsync();
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Only_a_stop_with_a_snapshot_lets_another_runtime_start_or_recover(bool saves)
+    {
+        using (var host = await StartAsync<VersionedCounter>(1, 1, "Start=Init", $"SnapshotAtStop={saves}"))
+        {
+            await host.Services.GetRequiredService<ReplicatedClient<VersionedCounter>>().CallAsync(c => c.Add(7));
+            await host.StopAsync();
+        }
+
+        var files = new PlainFiles(_directory.File("1"), isReadOnly: false);
+        var stored = (await RuntimeFile.ReadAsync(files))!.Value;
+        await (stored with { Major = stored.Major - 1 }).TryWriteAsync(files);
+        foreach (var start in saves ? [] : (string[])["Start=Auto", "Start=RecoverWithDataLoss"])
+        {
+            var refusal =
+                await Assert.ThrowsAsync<ForeignStorageException>(() => StartAsync<VersionedCounter>(1, 1, start));
+            Assert.Contains($"AcceptRuntime to {stored.Major}", refusal.Message, StringComparison.Ordinal);
+        }
+
+        using var next = await StartAsync<VersionedCounter>(1, 1, $"AcceptRuntime={(saves ? 0 : stored.Major)}");
+        Assert.Equal(
+            8, await next.Services.GetRequiredService<ReplicatedClient<VersionedCounter>>().CallAsync(c => c.Add(1)));
+        await next.StopAsync();
     }
 
     [Theory]

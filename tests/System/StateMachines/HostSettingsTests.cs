@@ -92,7 +92,7 @@ public sealed class HostSettingsTests : IDisposable
         var section = _rig.Section(1, members: 1, "LeaseReads=yes", "PreVote=no");
 
         Assert.Matches(
-            @"^Raft:LeaseReads: .*'yes'.*[^.]; Raft:PreVote: .*'no'.*\.$",
+            @"^Raft:LeaseReads must be true or false, but is 'yes'; Raft:PreVote must be .*, but is 'no'\.$",
             await _rig.RefusalAsync(services => services.AddRaftKvServer(section)));
     }
 

@@ -109,7 +109,8 @@ public sealed class SystemFileTests : IDisposable
         """{ "name": "a", "program": "A.dll", "previous": { "program": "A.dll", "allowedPause": 0 } }""",
         "the allowed pause must be a second or more")]
     [InlineData("""{ "name": "a", "program": "A.dll", "arguments": [1] }""", "arguments: An argument must be a text")]
-    [InlineData("""{ "name": "a", "programm": "A.dll" }""", "$.services[0].programm")]
+    [InlineData("""{ "name": "a", "programm": "A.dll" }""", "$.services[0].programm: There is no such field.")]
+    [InlineData("name: a", "$.services[0]: This is not valid JSON. Look")]
     [InlineData("""{ "name": "a" }""", "services[0] needs a \"program\" or a \"kind\"")]
     [InlineData("""{ "program": "A.dll" }""", "missing required properties including: 'name'")]
     [InlineData("""{ "name": "a", "name": "b" }""", "Duplicate property 'name'")]
@@ -159,7 +160,7 @@ public sealed class SystemFileTests : IDisposable
 
     [Fact]
     public void An_empty_file_is_called_empty() => Assert.Contains(
-        "any JSON tokens", Assert.Throws<InvalidDataException>(() => Read("\n")).Message, StringComparison.Ordinal);
+        "The file is empty.", Assert.Throws<InvalidDataException>(() => Read("\n")).Message, StringComparison.Ordinal);
 
     private ProgramOptions Read(string text)
     {

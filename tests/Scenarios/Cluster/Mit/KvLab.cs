@@ -72,6 +72,8 @@ internal sealed class KvLab : GroupLab<KvResult>
         for (var spare = 0; spare < spares; spare++)
             _cluster.AddServer();
         Sleep(TimeSpan.Zero);
+        // A founder that has missed the beginning of its cluster would wait for a leader.
+        Await("the founding", () => Enumerable.Range(0, servers).All(i => ServerOf(i)?.Node.HasEnteredCluster == true));
     }
 
     /// <summary>

@@ -17,7 +17,6 @@ namespace RaftKv.Scenarios.Etcd.Users;
 public sealed class PlaintextPortTests
 {
     private static readonly Login _root = new("root", "secret");
-    private static readonly ProtocolVersions _old = new(11, 11);
     private static readonly KvCommand _get = LabCluster.Command(KvRequest.Get("k")) with
     {
         Consistency = ReadConsistency.Stale,
@@ -71,32 +70,6 @@ public sealed class PlaintextPortTests
         await AsRootAsync(cluster, new AuthUserChangePasswordRequest { Name = "eve", Password = "new" });
 
         await Assert.ThrowsAsync<KvRejectedException>(async () => await eve.GetAsync("own"));
-    });
-
-    [Fact]
-    public void Only_a_connected_old_member_keeps_the_port_open_for_old_clients() => Rig.Run(async rig =>
-    {
-        var cluster = NewCluster(rig, 3);
-        var usual = cluster.Configure;
-        cluster.Configure = options =>
-            options.Replica.Raft.Id.Value == 3 ? WithoutLead(usual(options)) with { Versions = _old } : usual(options);
-        await EnableAsync(cluster, []);
-        var leader = cluster.Leader;
-        Assert.NotEqual(3, leader.Replica.Raft.Id.Value);
-
-        Assert.Equal(KvStatus.Ok, (await CallAsync(rig, leader, Client with { Versions = _old })).Status);
-        Assert.Equal(KvStatus.Rejected, (await CallAsync(rig, leader, Client)).Status);
-        await cluster.StopAsync(3);
-        await rig.SleepAsync(Rig.Moment);
-
-        Assert.Equal(KvStatus.Rejected, (await CallAsync(rig, leader, Client with { Versions = _old })).Status);
-        var ofFollower = await CallAsync(rig, cluster.Follower, Client with { Versions = _old });
-        Assert.Equal(KvStatus.NotLeader, ofFollower.Status);
-
-        static KvServerOptions WithoutLead(KvServerOptions options) => options with
-        {
-            Replica = options.Replica with { Raft = options.Replica.Raft with { ElectionPriority = 0 } },
-        };
     });
 
     [Theory]

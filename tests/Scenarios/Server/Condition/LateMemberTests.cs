@@ -118,7 +118,7 @@ public sealed class LateMemberTests
 
         Assert.Equal(Elsewhere, await lab.ErrorOfAsync(lab.Sick, new LeaseKeepAliveRequest { ID = 7 }));
 
-        Assert.InRange((lab.World.Now - began).TotalSeconds, 2, 2.5);
+        Assert.InRange((lab.World.Now - began).TotalSeconds, 0.3, 0.5);
     });
 
     [Fact]
@@ -175,21 +175,6 @@ public sealed class LateMemberTests
         }
 
         await outage;
-    });
-
-    [Fact]
-    public void A_stop_tells_a_quiet_watch_its_revision() => SickLab.Run(async lab =>
-    {
-        var watch = await lab.OpenAsync(lab.Sick, Watch("quiet"));
-        var revision = await lab.PutAsync("k");
-        await lab.SleepAsync(1);
-
-        Stop(lab, lab.Sick);
-        await lab.UntilAsync(() => watch.End.IsCompleted, 0.01);
-
-        Assert.Equal("etcdserver: server stopped", (await watch.End)?.Message);
-        var progress = (WatchResponse)watch.Responses[^1];
-        Assert.Equal((false, 0, revision), (progress.Created, progress.Events.Count, progress.Header.Revision));
     });
 
     [Theory]

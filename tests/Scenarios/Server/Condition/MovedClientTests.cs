@@ -27,6 +27,7 @@ public sealed class MovedClientTests
         var quiet = await lab.OpenAsync(lab.Sick, Watch("quiet"));
         var busy = await lab.OpenAsync(lab.Sick, Watch("k"));
         var revision = await lab.PutAsync("k");
+        Assert.Null(await lab.ErrorOfAsync(lab.Leader, new CompactionRequest { Revision = revision }));
         await lab.SleepAsync(1);
 
         lab.Hold(lab.Sick);
@@ -93,6 +94,8 @@ public sealed class MovedClientTests
     [Fact]
     public void Only_a_write_that_has_not_begun_is_sent_elsewhere() => SickLab.Run(async lab =>
     {
+        Assert.Null(await lab.ErrorOfAsync(lab.Sick, new LeaseGrantRequest { ID = 7, TTL = 600 }));
+        await lab.SleepAsync(1);
         lab.Mute(lab.Sick);
 
         var inDoubt = await lab.ErrorOfAsync(lab.Sick, KeyRequests.Put("k", "v"));

@@ -124,20 +124,6 @@ public sealed class OutgrownVoterTests
         });
 
     [Fact]
-    public void A_full_voter_of_the_last_release_holds_a_class_back() => Run(
-        Entry.ClassHost,
-        async () =>
-        {
-            await _lab[Leader].TransferAsync(new NodeId(1));
-            await FillAsync(3, percent: 86);
-
-            var refusal = await Assert.ThrowsAsync<KvRejectedException>(() => GrowAsync(percent: 10));
-
-            Assert.Contains("the heap of node 3 is nearly full", refusal.Message);
-        },
-        older: 3);
-
-    [Fact]
     public void A_class_stops_at_the_ceiling_of_followers_that_it_needs() => Run(Entry.ClassHost, async () =>
     {
         var (first, second) = (Follower, 6 - Leader - Follower);
@@ -236,15 +222,13 @@ public sealed class OutgrownVoterTests
         await change;
     });
 
-    private void Run(Entry entry, Func<Task> test, int older = 0) => Rig.Run(async rig =>
+    private void Run(Entry entry, Func<Task> test) => Rig.Run(async rig =>
     {
         var started = 0;
-        var last = new ProtocolVersions(ProtocolVersions.Supported.Oldest, ProtocolVersions.Supported.Oldest);
         _rig = rig;
         _entry = entry;
         _lab = new EntryLab(rig, entry)
         {
-            Configure = options => options.Replica.Raft.Id.Value == older ? options with { Versions = last } : options,
             Adapt = platform =>
             {
                 var id = ++started;

@@ -1,8 +1,6 @@
 using RaftKv.Consensus;
 using RaftKv.Rigs;
-using RaftKv.Server;
 using RaftKv.Storage;
-using RaftKv.Wire;
 using Xunit;
 
 namespace RaftKv.Scenarios.Server.StateMachines;
@@ -36,26 +34,4 @@ public sealed class SuspectStateTests
             Assert.Equal(server.Machine.Text + "a", (await (await lab.StartAsync(1)).SubmitAsync("a")).Result);
             Assert.DoesNotContain(Mark, await lab.DiskOf(1).ListAsync());
         });
-
-    [Fact]
-    public void A_follower_waits_for_the_snapshot_of_another_leader() => Rig.Run(async rig =>
-    {
-        var lab = new BuildLab(rig) { Configure = BuildLab.WithFrequentSnapshots };
-        await lab.FoundAsync();
-        await lab.StopAsync(3);
-        await lab.WritePastSnapshotAsync(1);
-        var leader = lab[1].Replica.Raft;
-
-        var follower = await lab.StartAsync(3);
-        var warning = new SuspectSnapshot(leader.Term, leader.Snapshot.Index, Entry: new(3));
-        ((IReplica)follower.Replica).Receive(leader.Id, warning);
-        await rig.SleepAsync(BuildLab.Long);
-
-        Assert.DoesNotContain("restore", follower.Machine.Calls);
-        Assert.Contains(follower.Status.Faults, fault => fault.Contains("no snapshot", StringComparison.Ordinal));
-        await lab[1].Replica.TransferAsync(new NodeId(2));
-        await rig.SleepAsync(BuildLab.Long);
-        Assert.Equal(lab[1].Machine.Text, follower.Machine.Text);
-        Assert.Empty(follower.Status.Faults);
-    });
 }

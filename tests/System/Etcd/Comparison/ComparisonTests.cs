@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Google.Protobuf;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Rigs;
 using RaftKv.Sim.Oracle;
 using Xunit;
-using Xunit.Abstractions;
 
 namespace RaftKv.SystemTests.Etcd.Comparison;
 
@@ -117,5 +117,7 @@ public sealed class ComparisonTests(ITestOutputHelper output)
 [AttributeUsage(AttributeTargets.Method)]
 internal sealed class EtcdFactAttribute : FactAttribute
 {
-    public EtcdFactAttribute() => Skip = RealServers.Missing;
+    public EtcdFactAttribute([CallerFilePath] string? file = null, [CallerLineNumber] int line = -1)
+        : base(file, line) =>
+        Skip = RealServers.Missing;
 }

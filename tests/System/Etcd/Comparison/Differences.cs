@@ -79,11 +79,13 @@ internal static class Differences
         new("a watch whose permission ends", "goes on",
             "[is cancelled](access.md#when-a-permission-ends)"),
         new("a member that runs, but has fallen behind", "keeps its watches and reads waiting",
-            "ends its reads with `Unavailable`, and its watches if it does not advance, so that their clients [move to "
-            + "another member](health.md#a-members-condition)"),
+            "ends its reads with `Unavailable`, and its watches if it does not advance or its lag keeps growing, so "
+            + "that their clients [move to another member](health.md#a-members-condition)"),
         new("progress that a watch has not asked for", "never comes",
-            "comes once, just before a member that stops or does not advance ends the stream. Without it, a quiet "
-            + "watch could not resume after a compaction. `etcdctl watch` prints it as `progress notify`"),
+            "comes only to a watch that would otherwise be cancelled as compacted, just before its member ends the "
+            + "stream. A member that is not current cannot know that. So it sends it in any store that was ever "
+            + "compacted, and to each watch of one key from a given revision, which may wait for a lock. It has no "
+            + "events, and in JSON an empty list of them. `etcdctl watch` prints it as `progress notify`"),
         new("a waiting `Lock` or `Campaign` whose member stops", "may lose its key",
             "keeps the key of the lease that it names, so the same call has the same place again"),
         new("progress of idle watches", "every 10 minutes",
@@ -107,6 +109,9 @@ internal static class Differences
             + " a lower limit. A refused write changes nothing"),
         new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire, so locks stay safe"),
+        new("a connection whose client certificate expires", "stays open",
+            "is closed. Its streams end with `Unavailable`, so a client with a renewed certificate resumes them"),
+        new("a failed precondition in JSON", "has the HTTP status 400 in newer versions", "has 412, as in etcd 3.4"),
         new("JSON over WebSocket", "serves streams, such as watches",
             "not served. Use gRPC, or a `POST` whose response stays open"),
         new("the response to a request in gzip", "is compressed, too",

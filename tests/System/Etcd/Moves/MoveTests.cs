@@ -12,7 +12,7 @@ namespace RaftKv.SystemTests.Etcd.Moves;
 
 /// <summary>Stores move between a real etcd and RaftKv, with the commands that an operator uses.</summary>
 [Collection(nameof(EtcdProcesses))]
-public sealed class MoveTests : IAsyncLifetime, IDisposable
+public sealed class MoveTests : IAsyncLifetime
 {
     private readonly TemporaryDirectory _directory = new();
     private readonly int _port = LoopbackPorts.First(2);
@@ -33,11 +33,13 @@ public sealed class MoveTests : IAsyncLifetime, IDisposable
 
     private string[] NodeFlags => ["--id", "1", "--member", $"1={Peer}", "--data-directory", Data];
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public ValueTask InitializeAsync() => ValueTask.CompletedTask;
 
-    public Task DisposeAsync() => StopAsync();
-
-    public void Dispose() => _directory.Dispose();
+    public async ValueTask DisposeAsync()
+    {
+        await StopAsync();
+        _directory.Dispose();
+    }
 
     [EtcdFact]
     public async Task A_store_of_etcd_moves_in_and_out_with_its_history_leases_and_users()

@@ -281,7 +281,52 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
         {
             await play.VisitAsync(address);
             Assert.Contains("address", await play.TextAsync("#notice.problem"), StringComparison.Ordinal);
+            Assert.Equal(address, await play.Page.EvaluateExpressionAsync<string>("location.hash"));
         }
+    }
+
+    [BrowserFact]
+    public async Task A_pasted_link_is_not_overwritten_before_it_is_opened()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+
+        // The page writes its address whenever a request ends, and hears of the link only after this one.
+        await play.Page.EvaluateExpressionAsync("""
+            history.pushState(null, '', '#election');
+            document.querySelector('#save').click();
+            """);
+        await play.SettleAsync();
+        await play.Page.EvaluateExpressionAsync("dispatchEvent(new Event('hashchange'))");
+        await play.SettleAsync();
+
+        Assert.Equal("election", await play.Page.EvaluateExpressionAsync<string>("runs.value"));
+    }
+
+    [BrowserFact]
+    public async Task Back_returns_from_a_lesson_to_the_own_run_and_its_chosen_server()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        await play.StepUntilAsync("is the leader");
+        await play.ClickAsync("#cut-off");
+        var chosen = await play.TextAsync("#chosen");
+        await play.SlideToAsync(await play.NowAsync() + 2_000_000);
+        await play.OpenLessonAsync("election");
+
+        await play.Page.EvaluateExpressionAsync("history.back()");
+        await play.UntilAsync("runs.value === '' && document.body.ariaBusy === 'false'");
+
+        Assert.Equal((chosen, "Reconnect"), (await play.TextAsync("#chosen"), await play.TextAsync("#cut-off")));
+    }
+
+    [BrowserFact(needsChromium: true)]
+    public async Task A_tap_on_a_server_leaves_it_in_view_on_a_phone()
+    {
+        await using var play = await PlayPage.OpenAsync(browser, _problems);
+        await play.UsePhoneAsync(390, 640);
+
+        await play.TouchAsync(".server[aria-pressed=false] .body");
+
+        Assert.Equal(0, await ScrolledAsync(play));
     }
 
     [BrowserFact(needsChromium: true)]

@@ -1,0 +1,213 @@
+using System.IO.Hashing;
+using System.Text;
+using RaftKv.Classes;
+using RaftKv.Client;
+using RaftKv.Consensus;
+using RaftKv.KeyValue;
+using Xunit;
+
+namespace RaftKv.Scenarios.Classes;
+
+/// <summary>Servers differ only in values, whether their class has a version or not.</summary>
+public abstract class SpellingTests<TOld, TReworded, TLenient>
+    where TOld : Till
+    where TReworded : Till
+    where TLenient : Till
+{
+    [Fact]
+    public void A_reworded_refusal_stops_no_server() => ClassLab.Run<TOld>(async lab =>
+    {
+        for (var id = 1; id <= 3; id++)
+        {
+            await RefuseAsync(lab);
+            await lab.DeployAsync<TReworded>(id);
+            Assert.Empty(lab.Faults);
+            await lab.LeadAsync(id);
+            Assert.Equal("insufficient funds", await RefuseAsync(lab));
+        }
+
+        await lab.Client<TOld>().CallAsync(till => till.Take(1));
+        await lab.RestAsync();
+        Assert.Empty(lab.Faults);
+        Assert.NotEqual(0UL, Assert.Single(lab.Cluster.Servers.Select(ComparedHashOf).Distinct()));
+    });
+
+    [Fact]
+    public void A_snapshot_between_a_reworded_refusal_and_its_hash_stops_no_server() => ClassLab.Run<TOld>(async lab =>
+    {
+        await lab.DeployAsync<TReworded>(1);
+        await lab.LeadAsync(2);
+        var follower = lab.Server(1);
+        follower.StateMachine.State.Class.Ran += (_, _) => _ = SnapshotSoonAsync();
+        await RefuseAsync(lab);
+        await lab.RestAsync();
+        Assert.NotEqual(LogIndex.Zero, follower.Replica.Raft.Snapshot.Index);
+
+        await lab.DeployAsync<TReworded>(1);
+        await lab.Client<TOld>().CallAsync(till => till.Take(1));
+        await lab.RestAsync();
+
+        Assert.Empty(lab.Faults);
+        Assert.Single(lab.Cluster.Servers.Select(ComparedHashOf).Distinct());
+
+        async Task SnapshotSoonAsync()
+        {
+            await Task.Yield();
+            follower.Replica.Snapshots.TakeNow();
+        }
+    });
+
+    [Fact]
+    public void A_longer_refusal_in_a_session_changes_no_write_at_the_quota() => ClassLab.Run<TOld>(
+        async lab =>
+        {
+            await lab.DeployAsync<TReworded>(1);
+            await lab.LeadAsync(2);
+            await RefuseAsync(lab);
+
+            var writer = lab.Cluster.NewClerk();
+            var length = 6000;
+            var refused = await Assert.ThrowsAsync<KvRejectedException>(async () =>
+            {
+                for (; length < 8000; length++)
+                    await writer.PutAsync("key", new string('v', length));
+            });
+            await writer.PutAsync("key", new string('w', length - 1));
+            await lab.RestAsync();
+
+            Assert.Equal(KvReason.StoreFull, refused.Refusal?.Reason);
+            Assert.Single(lab.Cluster.Servers.Select(server => server.StateMachine.Revision).Distinct());
+            Assert.All(lab.Cluster.Servers, server => Assert.InRange(server.StateMachine.MemoryBytes, 6000, 8400));
+        },
+        lab => lab.QuotaBytes = 8000);
+
+    [Fact]
+    public void A_call_that_is_no_longer_refused_is_a_difference() => ClassLab.Run<TOld>(async lab =>
+    {
+        await RefuseAsync(lab);
+        await lab.RestAsync();
+        await lab.DeployAsync<TLenient>(1);
+        Assert.Contains("differs", Assert.Single(lab.Faults), StringComparison.Ordinal);
+    });
+
+    [Fact]
+    public void A_shared_default_makes_no_difference_after_restarts() => ClassLab.Run<TOld>(async lab =>
+    {
+        for (var id = 1; id <= 3; id++)
+        {
+            Assert.Equal(id, (await lab.Client<TOld>().CallAsync(till => till.Open())).Length);
+            await lab.RestAsync();
+            lab.Server(id).Replica.Snapshots.TakeNow();
+            await lab.RestAsync();
+            await lab.DeployAsync<TOld>(id);
+        }
+
+        await lab.Client<TOld>().CallAsync(till => till.Open());
+        await lab.RestAsync();
+        Assert.Empty(lab.Faults);
+        Assert.True(lab.Cluster.Servers.Select(ComparedHashOf).Where(hash => hash != 0).Distinct().Count() <= 1);
+    });
+
+    private protected static async Task<string> RefuseAsync(ClassLab lab) =>
+        (await Assert.ThrowsAsync<CommandRefusedException>(() => lab.Client<TOld>().CallAsync(till => till.Take(1000))))
+        .Message;
+
+    private static ulong ComparedHashOf(RaftKv.Server.KvServer server) =>
+        ((IStateMachine<KvResult>)server.StateMachine).StateHash;
+}
+
+public sealed class UnversionedSpellingTests : SpellingTests<Till, RewordedTill, LenientTill>;
+
+public sealed class VersionedSpellingTests
+    : SpellingTests<VersionedSpellingTests.Old, VersionedSpellingTests.Reworded, VersionedSpellingTests.Lenient>
+{
+    [Fact]
+    public void A_reworded_refusal_of_a_timer_stops_no_server() => ClassLab.Run<Old>(async lab =>
+    {
+        await lab.Client<Old>().CallAsync(till => till.TakeSoon(1000));
+        await lab.RestAsync();
+        Assert.Equal(3, lab.Logged("has refused its call"));
+        await lab.DeployAsync<Reworded>(1, 2, 3);
+        Assert.Empty(lab.Faults);
+    });
+
+    [Fact]
+    public void Another_value_in_a_shared_object_is_a_difference() => ClassLab.Run<Old>(async lab =>
+    {
+        await lab.LeadAsync(1);
+        await lab.Client<Old>().CallAsync(till => till.Open());
+        await lab.Client<Old>().CallAsync(till => till.Open());
+        await lab.RestAsync();
+
+        ((Till)((ClassInstance)lab.Server(2).StateMachine.State.Class.Object.Instance).Value).Tariffs[1] = new(["USD"]);
+        await lab.Client<Old>().CallAsync(till => till.Take(1));
+        await lab.RestAsync();
+
+        Assert.Contains(
+            "on node 2 differs from node 1 in the field Tariffs", Assert.Single(lab.Faults), StringComparison.Ordinal);
+    });
+
+    /// <summary>That release compares one hash for each result, and the first ones of a survey.</summary>
+    [Fact]
+    public void The_log_has_the_hashes_of_bytes_that_release_0_13_0_expects() => ClassLab.Run<Old>(async lab =>
+    {
+        await lab.Client<Old>().CallAsync(till => till.Open());
+        await RefuseAsync(lab);
+        await lab.Client<Old>().CallAsync(till => till.Open());
+        await lab.RestAsync();
+
+        var raft = lab.Cluster.Leader.Replica.Raft;
+        ClassStamp[] stamps = [.. Enumerable.Sequence(raft.Log.BaseIndex.Value + 1, raft.LastIndex.Value, 1)
+            .Select(index => LoggedResults.StampOf(raft.Log[new LogIndex(index)])).OfType<ClassStamp>()];
+        ulong[] results = [HashOf("""[{"Currencies":["EUR"]}]""", true), HashOf("insufficent funds", false)];
+        Assert.Equal(results, stamps.SelectMany(stamp => stamp.Results).Distinct().Take(2));
+        var tariffs = """{"Tariffs":[{"Currencies":["EUR"]},{"Currencies":{"$at":26}}]"""u8;
+        Assert.Equal(XxHash3.HashToUInt64(tariffs), stamps.Last(stamp => stamp.SurveyIndex > 0).Fields[1]);
+
+        static ulong HashOf(string text, bool succeeded) =>
+            KvResultCodec.Digest(new KvResult(KvStatus.Ok, Encoding.UTF8.GetBytes(text)) { Succeeded = succeeded });
+    });
+
+    [ClassVersion(1)]
+    public sealed class Old : Till;
+
+    [ClassVersion(1)]
+    public sealed class Reworded : RewordedTill;
+
+    [ClassVersion(1)]
+    public sealed class Lenient : LenientTill;
+}
+
+public sealed record Tariff(IReadOnlyList<string> Currencies)
+{
+    public static Tariff Basic { get; } = new(["EUR"]);
+}
+
+public class Till
+{
+    private int _left = 100;
+
+    internal List<Tariff> Tariffs { get; } = [];
+
+    public int Take(int amount) => amount <= _left ? _left -= amount : Refuse();
+
+    public void TakeSoon(int amount) => Replicated.CallAt(Replicated.Time.GetUtcNow(), () => Take(amount));
+
+    public Tariff[] Open()
+    {
+        Tariffs.Add(Tariff.Basic);
+        return [.. Tariffs];
+    }
+
+    protected virtual int Refuse() => throw new CommandRefusedException("insufficent funds");
+}
+
+public class RewordedTill : Till
+{
+    protected override int Refuse() => throw new CommandRefusedException("insufficient funds");
+}
+
+public class LenientTill : Till
+{
+    protected override int Refuse() => 0;
+}
