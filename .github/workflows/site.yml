@@ -1,5 +1,5 @@
-# Publishes the lessons of `play`. The repository's settings must name GitHub Actions as the source of its pages.
-name: lessons
+# Publishes the manual and the lessons. The repository's settings must name GitHub Actions as the source of its pages.
+name: site
 on:
   push:
     branches: [main]
@@ -8,7 +8,7 @@ permissions:
   contents: read
   pages: write
   id-token: write
-concurrency: lessons
+concurrency: site
 jobs:
   publish:
     runs-on: ubuntu-latest
@@ -21,9 +21,10 @@ jobs:
       - uses: actions/setup-dotnet@v6
         with:
           dotnet-version: 11.0.x
-      - run: dotnet run --project src/RaftKv.Sim -- lessons artifacts/lessons
+      - run: dotnet run --project tools/Site
+      - run: dotnet run --project src/RaftKv.Sim -- lessons artifacts/site/lessons
       - uses: actions/upload-pages-artifact@v5
         with:
-          path: artifacts/lessons
+          path: artifacts/site
       - id: deploy
         uses: actions/deploy-pages@v5
