@@ -111,8 +111,8 @@ public sealed class LocalMachine : IDisposable
     public TimeSpan LongestTurn => _loop.Turns.Longest;
 
     /// <summary>
-    /// Creates an empty scratch file in the directory, see <see cref="KeyValue.ValueMemory"/>. Use each file on one
-    /// thread at a time.
+    /// Creates an empty scratch file in the directory, see <see cref="KeyValue.ValueMemory"/>. It appears with its
+    /// first write. Use each file on one thread at a time.
     /// </summary>
     public IScratchFile CreateScratchFile() => _disk.CreateScratchFile();
 

@@ -39,6 +39,9 @@ internal abstract class Call : IClientFlow, IWriteCaller
     /// <summary>The memory of the call's responses; <see langword="null"/> if it has needed none.</summary>
     public Reservation? Reserved => _reservation;
 
+    /// <summary>The cold bytes that the call's next slice needs.</summary>
+    public ColdReads Cold => field ??= new();
+
     /// <inheritdoc cref="ExitQueue.HasAmpleMemory"/>
     public bool HasAmpleMemory => Exit.HasAmpleMemory(Connection);
 

@@ -105,8 +105,8 @@ internal sealed class LocalReads(
     }
 
     /// <summary>Such a get is read and counted in this step, so an estimate would only look its key up twice.</summary>
-    private bool IsImmediateGet(KvRequest request, Call call) => request.Range is { Single: not null, Revision: 0 }
-        && call.HasAmpleMemory && machine.Turns.Reads.HasBudget && replica.State.IsConsistent;
+    private bool IsImmediateGet(KvRequest request, Call call) => request.Range is { Single: { } key, Revision: 0 }
+        && call.HasAmpleMemory && machine.Turns.Reads.HasBudget && replica.State.IsConsistent && !machine.IsCold(key);
 
     private EtcdException Unanswered() => _isDisposed ? EtcdException.Stopped()
         : member.HasLeader ? Failures.TimedOut()

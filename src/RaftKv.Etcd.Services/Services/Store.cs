@@ -212,15 +212,22 @@ internal sealed class Store
     /// <param name="read">Reads until the slice is over.</param>
     /// <param name="call">The call.</param>
     /// <param name="share">The share of the turn that pays; <see langword="null"/>: that of long reads.</param>
-    /// <exception cref="EtcdException">The node has stopped.</exception>
+    /// <exception cref="EtcdException">The node has stopped, or its disk hangs.</exception>
     public async ValueTask<T> ReadStateAsync<T>(Func<T> read, Call call, TurnShare? share = null)
     {
         share ??= Turns.LongReads;
         await AwaitRevisionAsync(call);
+        if (!await Gate.Loads.TryLoadAsync(call.Cold, call, call.Cancellation))
+        {
+            call.Cancellation.ThrowIfCancellationRequested();
+            throw Replica.IsStopped ? EtcdException.Stopped() : Failures.TimedOut();
+        }
+
         await NextSliceAsync(share, call);
         try
         {
             using var slice = share.BeginSlice();
+            using var cold = call.Cold.Enter(StateMachine.State);
             return read();
         }
         catch (IOException fault)

@@ -299,7 +299,7 @@ internal sealed class WatchSet(
             watch.IsSilent = false;
         }
 
-        if (batch.Wanted is not null)
+        if (batch.Wanted is not null || reader.WaitsForDisk)
             return false;
         Continue(watch);
         return true;

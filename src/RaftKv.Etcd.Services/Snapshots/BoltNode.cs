@@ -78,8 +78,11 @@ internal static class BoltNode
         yield return part;
         foreach (var element in elements)
         {
+            var message = element.Message;
+            while (element.ReadMessage is not null && (message = element.ReadMessage()) is null)
+                yield return [];
             part = new byte[element.ContentBytes];
-            element.WriteContent(part);
+            (element with { Message = message }).WriteContent(part);
             yield return part;
         }
 
@@ -122,8 +125,11 @@ internal readonly record struct BoltElement(ReadOnlyMemory<byte> Key, ReadOnlyMe
     /// <summary>Stands for the value, and is encoded straight into the node.</summary>
     public IMessage? Message { get; init; }
 
-    /// <summary>Stands for a long <see cref="Message"/>, which is read only when the element is encoded.</summary>
-    public Func<IMessage>? ReadMessage { get; init; }
+    /// <summary>
+    /// Stands for a long <see cref="Message"/>, which is read only when the element is encoded. After
+    /// <see langword="null"/>, it is asked again.
+    /// </summary>
+    public Func<IMessage?>? ReadMessage { get; init; }
 
     /// <summary>The length of the value, or of the encoded <see cref="Message"/>.</summary>
     public int ValueBytes { get; init; } = Value.Length;
@@ -144,7 +150,7 @@ internal readonly record struct BoltElement(ReadOnlyMemory<byte> Key, ReadOnlyMe
     public void WriteContent(Span<byte> destination)
     {
         Key.Span.CopyTo(destination);
-        if ((ReadMessage?.Invoke() ?? Message) is { } message)
+        if (Message is { } message)
             message.WriteTo(destination[Key.Length..]);
         else
             Value.Span.CopyTo(destination[Key.Length..]);

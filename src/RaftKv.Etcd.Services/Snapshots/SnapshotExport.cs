@@ -174,17 +174,16 @@ internal sealed class SnapshotExport : IDisposable
         _ => [],
     };
 
-    private Func<IMessage> ReaderOf(KvRevisionReader.Row row) =>
-        () => RangeConversion.ToKeyValue(_store.ReadWithValue(row));
+    private Func<IMessage?> ReaderOf(KvRevisionReader.Row row) =>
+        () => _store.TryReadWithValue(row) is { } item ? RangeConversion.ToKeyValue(item) : null;
 
     /// <param name="withValues">Whether the rows are written. Otherwise they only have the right length.</param>
     private IEnumerable<BoltElement> KeyRows(bool withValues)
     {
         long revision = 0, change = 0;
-        foreach (var stored in _store.Read(mostValueBytes: withValues ? MostValuePages * _pageBytes : 0))
+        foreach (var found in _store.Read(mostValueBytes: withValues ? MostValuePages * _pageBytes : 0))
         {
-            var item = stored.Item;
-            if (item.Key.IsInternal)
+            if (found is not { Item: { Key.IsInternal: false } item } stored)
             {
                 yield return default;
                 continue;

@@ -37,10 +37,14 @@ internal sealed class DiskThread : IDisposable
     // About the shortest of the last flushes. On a busy machine, most of them also wait for a processor.
     private TimeSpan _flushTime;
 
-    public DiskThread(string name, LoopThread loop)
+    /// <param name="name">The name of the thread.</param>
+    /// <param name="loop">The loop.</param>
+    /// <param name="hasQuickOperations">Whether some are. Only one thread of a loop can have them.</param>
+    public DiskThread(string name, LoopThread loop, bool hasQuickOperations = true)
     {
         _loop = loop;
-        _loop.BetweenTurns = RunBetweenTurns;
+        if (hasQuickOperations)
+            _loop.BetweenTurns = RunBetweenTurns;
         loop.Cultures.CreateThread(name, Run).UnsafeStart();
     }
 
@@ -74,6 +78,9 @@ internal sealed class DiskThread : IDisposable
     /// <param name="isQuick">Whether the loop can wait for it: it usually takes less than a millisecond.</param>
     /// <returns><see langword="false"/> if the thread has been told to end.</returns>
     public bool TryEnqueue(Action effect, bool isQuick = false) => TryAdd(new Operation(effect, null), isQuick);
+
+    /// <summary>Like <see cref="TryEnqueue"/>, but the operation does not wait for a later one.</summary>
+    public bool TryStart(Action effect) => TryAdd(new Operation(effect, new TaskCompletionSource()), isQuick: false);
 
     /// <summary>Queues an operation and waits until it is done.</summary>
     /// <param name="effect">The operation.</param>

@@ -29,6 +29,9 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly VolumeKind _volumeOfLog;
     private readonly DiskThread _thread;
     private readonly DeletionPace _deletions;
+
+    // The log's flushes and the scratch files must not wait for each other.
+    private readonly Lazy<DiskThread> _scratchThread;
     private int _scratchFiles;
     private bool _hasBegunStage;
 
@@ -61,6 +64,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         _volumeOfLog = Volume.Of(_paths.Log).Kind;
         _deletions = new DeletionPace(loop.Timers);
         _thread = new DiskThread("disk " + directory, loop);
+        _scratchThread = new(() => new DiskThread("scratch " + directory, loop, hasQuickOperations: false));
     }
 
     /// <summary>Whether the log has a directory of its own.</summary>
@@ -191,9 +195,10 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     /// <summary>The same for the directory of the log.</summary>
     public ValueTask<long> FreeLogBytesAsync() => MeasureAsync(_freeSpaceOfLog);
 
-    /// <summary>Creates an empty file that is deleted when it is closed.</summary>
+    /// <summary>Returns a file that exists from its first write until it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
-        PathOf($"{ScratchPrefix}{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing, _volume);
+        PathOf($"{ScratchPrefix}{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing, _volume,
+        _scratchThread.Value);
 
     /// <summary>Outdates all copies of a separate log and its data directory, because the node has started.</summary>
     public ValueTask BeginStageAsync() => _thread.RunAsync(BeginStage);
@@ -202,6 +207,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     public void Dispose()
     {
         _thread.Dispose();
+        if (_scratchThread.IsValueCreated)
+            _scratchThread.Value.Dispose();
         EndStage();
         _log.Dispose();
         _data.Dispose();

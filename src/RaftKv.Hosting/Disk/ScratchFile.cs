@@ -4,11 +4,19 @@ using RaftKv.KeyValue;
 namespace RaftKv.Hosting.Disk;
 
 /// <summary>
-/// A temporary file that is used without the disk thread: its pages are often in the memory of the operating system,
-/// and then an operation takes less time than a change of threads. It is deleted when it is closed, and after a crash
-/// when the node starts again.
+/// A temporary file. It exists from its first write on. It is deleted when it is closed, and after a crash when the
+/// node starts again.
 /// </summary>
-internal sealed class ScratchFile(string path, TaskScheduler? freeing = null, VolumeKind volume = VolumeKind.Unknown)
+/// <remarks>
+/// Its pages are often in the memory of the operating system, and then a read takes less time than a change of threads.
+/// Linux can refuse a read that would wait, so there the loop tries first.
+/// </remarks>
+/// <param name="path">The file.</param>
+/// <param name="freeing">Frees its space after the deletion.</param>
+/// <param name="volume">The kind of its file system.</param>
+/// <param name="thread">Runs the operations of a running node; <see langword="null"/> if there is none.</param>
+internal sealed class ScratchFile(
+    string path, TaskScheduler? freeing = null, VolumeKind volume = VolumeKind.Unknown, DiskThread? thread = null)
     : IScratchFile
 {
     /// <summary>The block of common file systems.</summary>
@@ -16,11 +24,20 @@ internal sealed class ScratchFile(string path, TaskScheduler? freeing = null, Vo
 
     private const long HoleBytes = 16 << 20;
 
-    private readonly FileStream _file = PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose);
-    private readonly WriteBehind? _behind = UnixFile.CanWriteBack ? new(path, UnixFile.WriteBack) : null;
-    private long _length;
+    /// <summary>
+    /// A refused read may still send a request to the device, and waits if a hanging one has no room for more. So the
+    /// loop stops trying after so many, until the thread has ended an operation.
+    /// </summary>
+    private const int MostRefusals = 16;
 
-    private SafeFileHandle Handle => _file.SafeFileHandle;
+    private readonly Lock _writing = new();
+    private readonly WriteBehind? _behind = UnixFile.CanWriteBack ? new(path, UnixFile.WriteBack) : null;
+    private FileStream? _file;
+    private long _length;
+    private volatile int _refusals;
+
+    private SafeFileHandle Handle =>
+        (_file ??= PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose)).SafeFileHandle;
 
     /// <inheritdoc/>
     public void Read(long offset, Span<byte> destination)
@@ -35,10 +52,28 @@ internal sealed class ScratchFile(string path, TaskScheduler? freeing = null, Vo
         }
     }
 
+    bool IScratchFile.TryRead(long offset, Span<byte> destination)
+    {
+        if (_refusals >= MostRefusals)
+            return false;
+        if (UnixFile.TryReadCached(Handle, offset, destination))
+            return true;
+        _refusals++;
+        return false;
+    }
+
+    ValueTask IScratchFile.RunAsync(Action operations) => thread!.RunAsync(() =>
+    {
+        operations();
+        _refusals = 0;
+    });
+
     /// <inheritdoc/>
     public void Write(long offset, ReadOnlySpan<byte> data)
     {
-        // XFS makes no Preallocation for a write into a hole. Freeing one would make the loop wait for the disk.
+        // The last store of a node may stop, and another one go on with its start, while the thread still writes.
+        using var writing = _writing.EnterScope();
+        // XFS makes no Preallocation for a write into a hole. Freeing one would make reads wait for the disk.
         if (volume == VolumeKind.Xfs && offset + data.Length >= _length)
         {
             RandomAccess.SetLength(Handle, offset + data.Length + HoleBytes);
@@ -51,7 +86,7 @@ internal sealed class ScratchFile(string path, TaskScheduler? freeing = null, Vo
 
     /// <summary>
     /// Fills the last block with zeros if the extent owns it. To change a part of a block that is not in its memory,
-    /// the system reads the block first, and the loop would wait for the disk.
+    /// the system reads the block first.
     /// </summary>
     void IScratchFile.WriteExtent(long offset, ReadOnlySpan<byte> data, long extentBytes)
     {
@@ -77,9 +112,16 @@ internal sealed class ScratchFile(string path, TaskScheduler? freeing = null, Vo
     public void Dispose()
     {
         _behind?.Stop();
-        _ = LargeFile.Delete(path, _file.Dispose, freeing ?? TaskScheduler.Default);
+        if (thread?.TryStart(Delete) != true)
+            Delete();
     }
 
     /// <inheritdoc/>
     public override string ToString() => path;
+
+    private void Delete()
+    {
+        if (_file is not null)
+            _ = LargeFile.Delete(path, _file.Dispose, freeing ?? TaskScheduler.Default);
+    }
 }

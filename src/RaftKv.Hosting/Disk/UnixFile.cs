@@ -20,6 +20,7 @@ internal static partial class UnixFile
     private const int FullSyncOnMac = 51;
     private const int ExclusiveWithoutWaiting = 2 | 4;
     private const int PunchHoleAndKeepSize = 2 | 1;
+    private const int WithoutWaiting = 8;
     private const int WaitWriteAndWait = 1 | 2 | 4;
     private const int CloseOnExecOnLinux = 0x80000;
     private const int CloseOnExecOnMac = 0x1000000;
@@ -126,6 +127,15 @@ internal static partial class UnixFile
     public static void WriteBack(SafeFileHandle file, long offset, long length) =>
         _ = SyncRange(file, offset, length, WaitWriteAndWait);
 
+    /// <summary>Reads a part of a file if the system has it in memory, and can say so.</summary>
+    public static unsafe bool TryReadCached(SafeFileHandle file, long offset, Span<byte> destination)
+    {
+        if (!OperatingSystem.IsLinux() || !Environment.Is64BitProcess)
+            return false;
+        fixed (byte* start = destination)
+            return ReadVector(file, [(nint)start, destination.Length], 1, offset, WithoutWaiting) == destination.Length;
+    }
+
     /// <summary>Frees the blocks of a part of a file. Where that is impossible, they stay.</summary>
     public static void PunchHole(SafeFileHandle file, long offset, long length)
     {
@@ -170,6 +180,10 @@ internal static partial class UnixFile
 
     [LibraryImport("libc", EntryPoint = "fallocate")]
     private static partial int Allocate(SafeFileHandle file, int mode, long offset, long length);
+
+    [LibraryImport("libc", EntryPoint = "preadv2")]
+    private static partial nint ReadVector(
+        SafeFileHandle file, ReadOnlySpan<nint> startAndLength, int buffers, long offset, int flags);
 
     [LibraryImport("libc", EntryPoint = "ioctl")]
     private static partial int ControlDevice(SafeFileHandle file, nuint request, ref long argument);

@@ -11,6 +11,9 @@ internal sealed class DiskFaults
     /// <summary>The time that each flush of a file takes beside its <see cref="MeanLatency"/>.</summary>
     public TimeSpan LeastFlushTime { get; set; }
 
+    /// <summary>The further time of each access to a scratch file. While there is one, nothing is cached.</summary>
+    public TimeSpan ScratchLatency { get; set; }
+
     /// <summary>The disk hangs until this virtual time, in ticks of 100 ns.</summary>
     public long HangsUntilTicks { get; set; }
 
@@ -82,6 +85,7 @@ internal sealed class DiskFaults
     {
         CapacityBytes = long.MaxValue;
         HangsUntilTicks = FlushesHangUntilTicks = 0;
+        ScratchLatency = TimeSpan.Zero;
         NextWriteFails = NextReadFails = NextFlushFails = NextNameOperationFails = IsReadOnly = false;
         HeldFiles.Clear();
     }

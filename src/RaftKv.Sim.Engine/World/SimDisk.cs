@@ -20,6 +20,9 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     private bool _isBusy;
     private bool _isStopped;
 
+    /// <summary>Whether this runs the operations of scratch files, beside those of the other files.</summary>
+    public bool IsOfScratch { get; init; }
+
     /// <summary>The handles that the process has opened and not disposed, also those of deleted files.</summary>
     public int OpenFiles => _open.Count;
 
@@ -193,6 +196,8 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     private TimeSpan Latency(bool isFlush)
     {
         var latency = decisions.Exponential("disk latency", volume.Faults.MeanLatency);
+        if (IsOfScratch)
+            latency += volume.Faults.ScratchLatency;
         if (isFlush)
             latency += volume.Faults.LeastFlushTime;
         var until = Math.Max(volume.Faults.HangsUntilTicks, isFlush ? volume.Faults.FlushesHangUntilTicks : 0);

@@ -6,7 +6,7 @@ namespace RaftKv.Sim.World;
 /// A scratch file on a simulated disk. A crash deletes it. It has the faults of the disk, and a failing read may also
 /// return wrong bytes.
 /// </summary>
-internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : IScratchFile
+internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions, SimDisk thread) : IScratchFile
 {
     /// <summary>Stands for the file in its errors.</summary>
     public const string Name = "the scratch file";
@@ -26,6 +26,17 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : I
         destination[decisions.Choose("wrong byte", destination.Length)] ^= 1;
         volume.Faults.HasReturnedWrongBytes = true;
     }
+
+    /// <summary>One read in four misses the cache of the operating system.</summary>
+    bool IScratchFile.TryRead(long offset, Span<byte> destination)
+    {
+        if (volume.Faults.ScratchLatency > TimeSpan.Zero || decisions.Choose("uncached read", 4) == 1)
+            return false;
+        Read(offset, destination);
+        return true;
+    }
+
+    ValueTask IScratchFile.RunAsync(Action operations) => thread.WaitFor(operations);
 
     public void Write(long offset, ReadOnlySpan<byte> data)
     {
@@ -53,7 +64,7 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions) : I
             _content.AsSpan((int)offset, (int)Math.Min(length, _content.Length - offset)).Clear();
     }
 
-    public void Dispose() => _content = null;
+    public void Dispose() => thread.Do(() => _content = null);
 
     /// <inheritdoc/>
     public override string ToString() => Name;

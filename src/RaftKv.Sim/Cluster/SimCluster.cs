@@ -80,9 +80,6 @@ internal sealed class SimCluster
     /// <summary>Occurs when a leader of the first group commits for the first time in its term.</summary>
     public event Action<Machine>? Commits;
 
-    /// <summary>Occurs on a host's loop when it reads a value or a block of history from its disk.</summary>
-    public event Action<Machine>? ValueRead;
-
     /// <summary>The cluster that the clients use.</summary>
     public KnownCluster Current { get; set; }
 
@@ -337,7 +334,7 @@ internal sealed class SimCluster
         IScratchFile CreateScratchFile()
         {
             Situations.Reach(Situation.ValuesOnDisk);
-            return new TimedScratchFile(_world, machine, () => ValueRead?.Invoke(machine), onBlocked: static _ => { });
+            return new CheckedScratchFile(_world, machine);
         }
     }
 }

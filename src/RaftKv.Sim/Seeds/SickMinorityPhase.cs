@@ -43,7 +43,10 @@ internal sealed class SickMinorityPhase
         _world = run.World;
         _settings = settings;
         _sicknesses = settings.Second is { } second ? [settings.First, second] : [settings.First];
-        _cluster = new PlainCluster(_world, members: (2 * _sicknesses.Length) + 1);
+        _cluster = new PlainCluster(_world, members: (2 * _sicknesses.Length) + 1)
+        {
+            IsMemoryShort = settings.IsMemoryShort,
+        };
         _check = new AvailabilityCheck(_world, Timeout);
         _etcd = new TimedEtcdClients(_world, _cluster, _check);
     }

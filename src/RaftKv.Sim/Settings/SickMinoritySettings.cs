@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using RaftKv.Sim.World;
 using static RaftKv.Sim.Settings.Swarm;
 
@@ -23,6 +24,10 @@ internal sealed record SickMinoritySettings
     /// <summary>Whether the first member leads when it falls sick.</summary>
     public bool HitsLeader { get; init; }
 
+    /// <summary>Whether the members keep most values on their disks.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsMemoryShort { get; init; }
+
     public static SickMinoritySettings Draw(IDecisions choose)
     {
         var first = Weighted(choose, "sickness", _weights);
@@ -35,6 +40,7 @@ internal sealed record SickMinoritySettings
             First = first,
             Second = hasSecond && !HasSlowLinks(first) && !HasSlowLinks(second) ? second : null,
             HitsLeader = hitsLeader && !HasSlowLinks(first),
+            IsMemoryShort = choose.Choose("short memory", 2) == 1,
         };
     }
 

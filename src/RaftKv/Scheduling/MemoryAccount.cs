@@ -32,6 +32,9 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     /// <summary>Whether the real heap is nearly full, whatever the account says. It refuses large work.</summary>
     public bool IsHeapFull { get; set; }
 
+    /// <summary>The values that a slow disk keeps in memory beyond their allowance. Clients' work lacks it.</summary>
+    public long OverdueValueBytes { get; set; }
+
     /// <summary>Whether the memory of <see cref="MemoryUse.Keys"/> is that of a class.</summary>
     public bool HostsClass { get; set; }
 
@@ -42,7 +45,7 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     public long TotalBytes => UnmovableBytes + BytesOf(MemoryUse.Values);
 
     /// <summary>The memory that is left for clients' work, without the part that is kept for small work.</summary>
-    public long UnreservedBytes => Policy.LargeWorkLimit(StoreBytes) - UnmovableBytes;
+    public long UnreservedBytes => Policy.LargeWorkLimit(StoreBytes) - UnmovableBytes - OverdueValueBytes;
 
     /// <summary>The memory of this node that cannot move to the disk.</summary>
     public long OwnUnmovableBytes
@@ -101,6 +104,6 @@ internal sealed class MemoryAccount(long limitBytes = 0)
     {
         if (!isSmall)
             return IsHeapFull ? -1 : UnreservedBytes;
-        return Policy.SmallWorkLimit(StoreBytes) - UnmovableBytes;
+        return Policy.SmallWorkLimit(StoreBytes) - UnmovableBytes - OverdueValueBytes;
     }
 }

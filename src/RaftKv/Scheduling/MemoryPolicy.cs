@@ -45,7 +45,7 @@ internal readonly record struct MemoryPolicy(long LimitBytes)
     /// <summary>The most compacted history that stays in memory for one slow reader.</summary>
     public long BacklogBytes => Percent(10);
 
-    /// <summary>The most memory for values that should leave it, while the disk is full.</summary>
+    /// <summary>The most memory for values that should leave it, while the disk is full or slow.</summary>
     public long UnwrittenValueBytes => Percent(10);
 
     /// <summary>The total of all uses beyond which values leave the memory, and the log is kept short.</summary>

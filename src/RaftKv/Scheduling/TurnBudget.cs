@@ -63,6 +63,13 @@ internal sealed class TurnBudget
 
     public void Add(long work) => Total += work;
 
+    /// <summary>Ends the running slice early, if there is one.</summary>
+    public void EndSlice()
+    {
+        if (_sliceEnd != long.MaxValue)
+            _sliceEnd = long.MinValue;
+    }
+
     /// <summary>A stretch of work without an await. Disposing it charges its share.</summary>
     public readonly ref struct Slice
     {

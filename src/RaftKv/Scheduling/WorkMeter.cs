@@ -10,14 +10,10 @@ internal sealed class WorkMeter(Sizes sizes)
 {
     private const int BytesPerVisit = 128;
 
-    /// <summary>
-    /// The most reads of the scratch file in a slice. Each blocks the loop, for milliseconds if the disk is slow.
-    /// </summary>
+    /// <summary>The most reads of the scratch file in a slice. Each calls the operating system.</summary>
     private const int DiskReadsPerSlice = 4;
 
-    /// <summary>
-    /// The most writes of the scratch file in a slice. They only go to the cache of the operating system.
-    /// </summary>
+    /// <summary>The most values that a slice sends to the scratch file.</summary>
     private const int DiskWritesPerSlice = 128;
 
     /// <summary>The budget that pays. A state gets that of its node when it enters service.</summary>

@@ -17,7 +17,7 @@ internal sealed class StoredLimits(
     private readonly BackgroundJob _storing = new(background);
 
     /// <summary>The key in the controller. Its value is a <see cref="LoadReport"/> without shards.</summary>
-    public static KvKey Key { get; } = "limits";
+    public static KvKey Key => KvKey.OfNodeLimits;
 
     /// <summary>Takes the stored limits of nodes that have not reported.</summary>
     public void Read()

@@ -4,6 +4,7 @@ using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
@@ -82,9 +83,9 @@ internal sealed class SpaceLog
     private static IReadOnlyList<KvEvent> LastChangesOf(KvStateMachine machine)
     {
         var before = machine.Turns.Total;
-        var changes = machine.ReadEvents(new KvScan(), machine.Revision).Events!.Changes;
+        var result = CheckedScratchFile.Inspect(() => machine.ReadEvents(new KvScan(), machine.Revision));
         machine.Turns.Add(before - machine.Turns.Total);
-        return changes;
+        return result.Events!.Changes;
     }
 
     private void Applied(KvStateMachine machine, LogIndex index, KvCommand command, KvResult result)

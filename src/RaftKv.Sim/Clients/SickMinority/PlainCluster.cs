@@ -25,6 +25,8 @@ internal sealed class PlainCluster : IEtcdPorts
     /// <summary>A client takes its responses at once.</summary>
     private const int Window = 64;
 
+    private const int ShortMemoryBytes = 300;
+
     private static readonly TimeSpan _pingInterval = TimeSpan.FromSeconds(1);
 
     private readonly SimWorld _world;
@@ -42,6 +44,9 @@ internal sealed class PlainCluster : IEtcdPorts
     }
 
     public TimeSpan Timeout { get; init; } = TimeSpan.FromSeconds(1);
+
+    /// <summary>Whether most values and most of the history are in the members' scratch files.</summary>
+    public bool IsMemoryShort { get; init; }
 
     public static LinkConditions Link { get; } = new();
 
@@ -167,7 +172,7 @@ internal sealed class PlainCluster : IEtcdPorts
         ClusterId = SimCluster.ClusterId,
         Address = machine.Address,
         Storage = new StorageOptions { SegmentBytes = 4096, SnapshotChunkBytes = 4096 },
-        KeyValue = new KvOptions { ValueMemory = AmpleMemoryOf(machine), Sizes = new() { HistoryBlockBytes = 256 } },
+        KeyValue = new KvOptions { ValueMemory = MemoryOf(machine), Sizes = new() { HistoryBlockBytes = 256 } },
         Replica = new ReplicaOptions
         {
             Raft = new RaftOptions
@@ -180,13 +185,18 @@ internal sealed class PlainCluster : IEtcdPorts
         },
     };
 
-    /// <summary>As in a real node, values may move to a scratch file, but have no need to.</summary>
-    private ValueMemory AmpleMemoryOf(Machine machine) => new(
-        long.MaxValue,
-        () => new TimedScratchFile(_world, machine, onRead: static () => { }, call => _world.Fail(
-            AvailabilityCheck.Property,
-            $"the event loop of {machine.Address} {call} its scratch file while the disk hangs, with ample memory")),
-        smallestBytes: 1);
+    /// <summary>As in a real node, values may move to a scratch file. In ample memory, they have no need to.</summary>
+    private ValueMemory MemoryOf(Machine machine)
+    {
+        return new(IsMemoryShort ? ShortMemoryBytes : long.MaxValue, CreateScratchFile, smallestBytes: 1);
+
+        CheckedScratchFile CreateScratchFile()
+        {
+            if (!IsMemoryShort)
+                _world.Fail(AvailabilityCheck.Property, $"{machine.Address} moves values, although its memory is ample");
+            return new CheckedScratchFile(_world, machine);
+        }
+    }
 
     private ClientCall Open(IMessage request, int member, bool requiresLeader)
     {

@@ -21,6 +21,13 @@ internal sealed class KvCompares(KvState state, KvRun run, KvSlices slices, KvSc
     public ValueTask<bool> DecideAsync(KvTransaction transaction) =>
         run.Limits.HasEtcdRules ? new(_decided.Dequeue()) : HoldsAsync(transaction);
 
+    private static bool HoldsAt((KvCompare Compare, KvPast Past, long Position) at) =>
+        KvCondition.Holds(at.Compare, at.Past.Find(at.Compare.Key, at.Position));
+
+    /// <returns><see langword="null"/> if the key does not exist.</returns>
+    private static bool? HoldsFor(RangeCursor keys, KvCompare compare) =>
+        keys.Version is { Exists: true } version ? KvCondition.Holds(compare, version) : null;
+
     private async ValueTask DecideInAdvanceAsync(KvTransaction transaction)
     {
         var holds = await HoldsAsync(transaction);
@@ -41,7 +48,7 @@ internal sealed class KvCompares(KvState state, KvRun run, KvSlices slices, KvSc
             await slices.PauseIfDue();
             if (compare.Range is not { } range)
             {
-                holds = holds && KvCondition.Holds(compare, state.Past.Find(compare.Key, slices.Position));
+                holds = holds && await slices.ReadAsync((compare, state.Past, slices.Position), HoldsAt);
                 continue;
             }
 
@@ -66,10 +73,9 @@ internal sealed class KvCompares(KvState state, KvRun run, KvSlices slices, KvSc
         var hasKeys = false;
         while (keys.MoveNext())
         {
-            var version = keys.Version;
-            if (version.Exists && !KvCondition.Holds(compare, version))
+            if (keys.TryRead(compare, HoldsFor, out var holds) && holds == false)
                 return false;
-            hasKeys |= version.Exists;
+            hasKeys |= holds is not null;
             await slices.PauseIfDue();
         }
 

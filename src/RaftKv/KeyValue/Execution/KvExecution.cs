@@ -49,8 +49,8 @@ internal sealed class KvExecution
     /// <param name="views">Opens views of what the result cannot hold.</param>
     public KvResult Run(KvRequest request, KvLimits limits, long leaseId = 0, KvViews? views = null)
     {
-        if (request.Operation == KvOperation.Get)
-            return new KvResult(KvStatus.Ok, _state.Store.Find(request.Key)?.Value) { Revision = _state.Revision };
+        if (request.Operation == KvOperation.Get && _state.Store.Find(request.Key) is not { IsCold: true } and var entry)
+            return new KvResult(KvStatus.Ok, entry?.Value) { Revision = _state.Revision };
         if (request.IsOfClass && _state.HasHistory)
             return _state.Class.Run(request) with { Revision = _state.Revision };
         _run.Begin(request, limits, views);
@@ -147,7 +147,8 @@ internal sealed class KvExecution
         while (Changes > 0)
         {
             await Slices.PauseIfDue();
-            _state.TakeBack(_state.History.Total - 1);
+            var (key, before) = await Slices.ReadAsync(_state, static state => state.ReadLatestChange());
+            _state.TakeBack(key, before);
         }
     }
 

@@ -25,6 +25,12 @@ internal sealed class KvReads(KvState state, KvRun run, KvSlices slices, KvScann
 
     private int ItemBytes => run.Limits.HasEtcdRules ? EtcdItemBytes : 0;
 
+    /// <summary>
+    /// Whether to read another value. If earlier operations have read too much, the transaction will be refused at its
+    /// end, and further values from the disk would only fill the memory.
+    /// </summary>
+    private bool HasSpace => _readBytes <= MaxBytes;
+
     /// <summary>Begins the result of the next request.</summary>
     public void Begin()
     {
@@ -40,21 +46,18 @@ internal sealed class KvReads(KvState state, KvRun run, KvSlices slices, KvScann
             run.Refuse(KvReason.ReadsTooMuch, _readBytes, MaxBytes);
     }
 
-    /// <summary>Reads a value within a transaction; <see langword="null"/> if the key is absent.</summary>
-    public ReadOnlyMemory<byte>? Get(KvKey key)
-    {
-        var version = state.Past.Find(key, slices.Position);
-        return version.Exists && Admit(version.ValueLength) ? version.Read().Value : default(ReadOnlyMemory<byte>?);
-    }
+    /// <summary>Reads a value that is cold, or a part of a transaction.</summary>
+    public ValueTask<KvResult> GetAsync(KvKey key) =>
+        slices.ReadAsync((reads: this, key), static at => new KvResult(KvStatus.Ok, at.reads.Get(at.key)));
 
     /// <summary>Reads a key before it changes.</summary>
     public async ValueTask<KvPage> PreviousAsync(KvKey key, KvEntry? entry)
     {
         if (_isPaged)
             return await ReadPagedAsync(KvScan.Of(key));
-        if (entry is null || !Admit(entry.Length))
-            return new KvPage([], null);
-        return new KvPage([state.Past.Present(entry).Read()], null) { Count = 1 };
+        var isWanted = entry is not null && HasSpace;
+        _readBytes += entry?.Length ?? 0;
+        return isWanted ? new KvPage([await ReadPresentAsync(entry!)], null) { Count = 1 } : new KvPage([], null);
     }
 
     /// <summary>Reads the keys of a range before they are deleted.</summary>
@@ -75,7 +78,7 @@ internal sealed class KvReads(KvState state, KvRun run, KvSlices slices, KvScann
             _readBytes += entry.KeyBytes.Length + entry.Length + ItemBytes;
             if (count > 1)
                 CheckSize();
-            items.Add(state.Past.Present(entry).Read());
+            items.Add(await ReadPresentAsync(entry));
         }
 
         return new KvPage(items, null);
@@ -106,17 +109,18 @@ internal sealed class KvReads(KvState state, KvRun run, KvSlices slices, KvScann
     private static bool IsComplete(KvScan range, KvPage page) =>
         page.Next is null || (range.Limit > 0 && page.Items.Count == range.Limit);
 
-    /// <summary>Counts a value.</summary>
-    /// <returns>
-    /// Whether to read it. If earlier operations have read too much, the transaction will be refused at its end, and
-    /// further values from the disk would only fill the memory.
-    /// </returns>
-    private bool Admit(int valueLength)
+    private ReadOnlyMemory<byte>? Get(KvKey key)
     {
-        var hadSpace = _readBytes <= MaxBytes;
-        _readBytes += valueLength;
-        return hadSpace;
+        if (state.Past.Find(key, slices.Position) is not { Exists: true } version)
+            return null;
+        var length = version.ValueLength;
+        var value = HasSpace ? version.Read().Value : default(ReadOnlyMemory<byte>?);
+        _readBytes += length;
+        return value;
     }
+
+    private ValueTask<KvItem> ReadPresentAsync(KvEntry entry) =>
+        slices.ReadAsync((state.Past, entry), static at => at.Past.Present(at.entry).Read());
 
     /// <summary>
     /// Reads as much of a range as the result can hold. It holds nothing of the past, where a page ends at different

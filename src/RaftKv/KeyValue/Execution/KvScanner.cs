@@ -23,11 +23,7 @@ internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
         if (range.CountOnly)
             return CountOnlyAsync(range, position);
         if (range.Single is { } key)
-        {
-            var version = state.Past.Find(key, position);
-            return new(version.Exists ? new KvPage([version.Read(!range.KeysOnly)], null) { Count = 1 } : _empty);
-        }
-
+            return slices.ReadAsync((state.Past, key, position, withValue: !range.KeysOnly), ReadSingle);
         var page = new PageBuilder(range, mostItems, mostBytes);
         return isPresent ? ReadPresentAsync(range, position, page) : ReadPastAsync(range, position, page, isReplicated);
     }
@@ -55,12 +51,22 @@ internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
             await slices.PauseIfDue();
             // Most changes are updates, whose records can stay on the disk.
             var isDelete = history.IsDelete(number);
-            if ((isDelete || history.IsCreation(number)) && range.Contains(history.Read(number).KeyBytes))
+            if ((isDelete || history.IsCreation(number)) && await slices.ReadAsync((history, number, range), IsInRange))
                 count += isDelete ? 1 : -1;
         }
 
         return count;
     }
+
+    private static KvPage ReadSingle((KvPast Past, KvKey Key, long Position, bool WithValue) at) =>
+        at.Past.Find(at.Key, at.Position) is { Exists: true } version
+            ? new KvPage([version.Read(at.WithValue)], null) { Count = 1 }
+            : _empty;
+
+    private static bool IsInRange((KvHistory History, long Number, KvScan Range) at) =>
+        at.Range.Contains(at.History.Read(at.Number).KeyBytes);
+
+    private static bool TryAdd(RangeCursor keys, PageBuilder page) => page.TryAdd(keys.Version);
 
     /// <returns>Whether the request is still not refused.</returns>
     private bool CheckRevision(KvScan range)
@@ -93,7 +99,7 @@ internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
         var keys = new RangeCursor(state, range, position);
         while (keys.MoveNext())
         {
-            if (!page.TryAdd(keys.Version))
+            if (keys.TryRead(page, TryAdd, out var fits) && !fits)
                 return new KvPage(page.Items, keys.Entry.Key) { Count = await CountAsync(range, position) };
             await slices.PauseIfDue();
         }
@@ -114,8 +120,12 @@ internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
             // Each replica forgets compacted deletions at its own pace.
             if (isReplicated && keys.IsDeleted && keys.Entry.LastRecord < Math.Min(state.History.Start, position))
                 continue;
-            if (visited++ == state.Sizes.VisitedRecords || !page.TryAdd(keys.Version))
+            var fits = false;
+            if (visited < state.Sizes.VisitedRecords && !keys.TryRead(page, TryAdd, out fits))
+                continue;
+            if (!fits)
                 return new KvPage(page.Items, keys.Entry.Key) { Count = count };
+            visited++;
         }
 
         return new KvPage(page.Items, null) { Count = count };
@@ -134,10 +144,11 @@ internal sealed class KvScanner(KvState state, KvRun run, KvSlices slices)
         {
             if (!version.Exists)
                 return true;
-            _bytes += version.KeyLength + (range.KeysOnly ? 0 : version.ValueLength);
-            if (Items.Count == _mostItems || (Items.Count > 0 && _bytes > mostBytes))
+            var bytes = _bytes + version.KeyLength + (range.KeysOnly ? 0 : version.ValueLength);
+            if (Items.Count == _mostItems || (Items.Count > 0 && bytes > mostBytes))
                 return false;
             Items.Add(version.Read(withValue: !range.KeysOnly));
+            _bytes = bytes;
             return true;
         }
     }

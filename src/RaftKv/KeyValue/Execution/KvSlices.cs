@@ -34,6 +34,13 @@ internal sealed class KvSlices(KvState state) : INotifyCompletion
     /// </summary>
     public KvSlices PauseIfDue() => this;
 
+    /// <summary>
+    /// Runs a step that may read cold bytes, and pauses until they are there (see <see cref="ColdReads"/>). So the step
+    /// must find its <see cref="KvVersion"/> itself.
+    /// </summary>
+    public ValueTask<TResult> ReadAsync<TArgument, TResult>(TArgument argument, Func<TArgument, TResult> step) =>
+        state.TryRead(argument, step, out var result) ? new(result) : RepeatAsync(argument, step);
+
     public KvSlices GetAwaiter() => this;
 
     public void GetResult()
@@ -63,6 +70,16 @@ internal sealed class KvSlices(KvState state) : INotifyCompletion
         if (_frozen is not null)
             state.Unpin(_frozen.Pin);
         _frozen = null;
+    }
+
+    private async ValueTask<TResult> RepeatAsync<TArgument, TResult>(TArgument argument, Func<TArgument, TResult> step)
+    {
+        while (true)
+        {
+            await PauseIfDue();
+            if (state.TryRead(argument, step, out var result))
+                return result;
+        }
     }
 
     private sealed record Frozen(long Position, long Revision, long OldestRevision, HistoryPin Pin);

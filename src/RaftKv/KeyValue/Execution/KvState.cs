@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.Consensus;
 using RaftKv.Scheduling;
 
@@ -97,6 +98,9 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     /// <summary>The log's bytes of the command in progress. They never change, so a value can stay in them.</summary>
     public ReadOnlyMemory<byte> Command { get; set; }
 
+    /// <summary>See <see cref="RecordBeforeSet"/>.</summary>
+    public int EntriesWithoutValue { get; private set; }
+
     public bool IsClosed { get; private set; }
 
     public bool HasHistory => BeganAt > 0;
@@ -129,6 +133,23 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
                 history = HashMixer.Mix(history, (ulong)Raise);
             return HasHistory ? Alarms.AddTo(HashMixer.Mix(hash, HashMixer.Mix(history, Leases.Digest))) : hash;
         }
+    }
+
+    /// <summary>Runs a step that may read cold bytes, see <see cref="ColdReads"/>.</summary>
+    /// <returns>False if it must be repeated in the next slice. The present one is over.</returns>
+    public bool TryRead<TArgument, TResult>(
+        TArgument argument, Func<TArgument, TResult> step, [MaybeNullWhen(false)] out TResult result)
+    {
+        if (space?.Reader is not { } reader)
+        {
+            result = step(argument);
+            return true;
+        }
+
+        if (reader.TryRun(argument, step, out result))
+            return true;
+        Work.Budget.EndSlice();
+        return false;
     }
 
     /// <summary>Adds an entry to the hash and the memory after a change.</summary>
@@ -225,18 +246,29 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         Deleted.Add(entry);
     }
 
-    /// <summary>Takes back the latest changes.</summary>
-    /// <param name="total">The <see cref="KvHistory.Total"/> before them.</param>
-    public void TakeBack(long total)
+    /// <summary>Reads all that <see cref="TakeBack"/> needs.</summary>
+    /// <returns>The key of the latest change, and its state before that.</returns>
+    public (KvKey Key, KvItem? Before) ReadLatestChange()
     {
-        while (History.Total > total)
-        {
-            var number = History.Newest;
-            var key = new KvKey(History.Read(number).KeyBytes);
-            var before = History.Before(number, key, Store.Find(key));
-            Set(key, before, HasHistory ? History.PreviousOfKey(number) : 0);
-            History.TakeBack();
-        }
+        History.PeekNewest();
+        var key = new KvKey(History.Read(History.Newest).KeyBytes);
+        return (key, History.Before(History.Newest, key, Store.Find(key)));
+    }
+
+    /// <summary>Takes back the latest change.</summary>
+    public void TakeBack(KvKey key, KvItem? before)
+    {
+        Set(key, before, HasHistory ? History.PreviousOfKey(History.Newest) : 0);
+        History.TakeBack();
+    }
+
+    /// <summary>Records a change from a snapshot. The entry may lose its value, so <c>Set</c> must follow.</summary>
+    public void RecordBeforeSet(KvKey key, KvEntry entry, long revision, KvChange change)
+    {
+        Memory.EntriesBytes -= entry.ResidentBytes;
+        entry.LastRecord = History.Add(revision, key, entry, entry.LastRecord, change, mayTake: true);
+        Memory.EntriesBytes += entry.ResidentBytes;
+        EntriesWithoutValue += entry.HasLostValue ? 1 : 0;
     }
 
     /// <summary>Gives a key the state of another time, without a record in the history.</summary>
@@ -252,6 +284,7 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         var entry = Store.Find(key);
         Changes++;
         Work.Copy(value.Length);
+        EntriesWithoutValue -= entry is { HasLostValue: true } ? 1 : 0;
         if (entry is not null)
             Exclude(entry);
         Deleted.Remove(key);
@@ -312,14 +345,16 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
     {
         for (; mostRecords > 0 && !Work.IsSliceOver; mostRecords--)
         {
-            var number = History.Drop();
+            var number = History.NextToDrop();
             if (number == 0)
                 return 0;
-            if (!History.IsDelete(number))
-                continue;
-            var key = new KvKey(History.Read(number).KeyBytes);
-            if (Deleted.Find(key)?.LastRecord == number)
-                Deleted.Remove(key);
+            if (History.IsDelete(number) && !TryForgetDeletedKey(number))
+            {
+                mostRecords = 0;
+                break;
+            }
+
+            History.Drop();
         }
 
         RecordsReleased?.Invoke();
@@ -390,6 +425,18 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
         History.Kept = Math.Min(Math.Min(Unsaved.FirstRecord, _firstInCut), Pins.FirstPosition);
         if (History.CanDrop)
             RecordsReleased?.Invoke();
+    }
+
+    /// <returns>False if the record is on the disk. A command leaves it to a reader that can wait.</returns>
+    private bool TryForgetDeletedKey(long number)
+    {
+        if (space is { Reader: null, Memory.IsOffLoop: true } && History.IsCold(number))
+            return false;
+        if (!TryRead((History, number), static at => new KvKey(at.History.Read(at.number).KeyBytes), out var key))
+            return false;
+        if (Deleted.Find(key)?.LastRecord == number)
+            Deleted.Remove(key);
+        return true;
     }
 
     /// <summary>Subtracts an entry from the hash and the memory before it changes or is removed.</summary>

@@ -13,6 +13,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 {
     private readonly KvOptions _options;
     private readonly KvLimits _etcdLimits;
+    private readonly ColdReads _coldCommands = new();
     private KvState _state;
     private KvDispatch _dispatch;
     private KvSnapshotRestore? _restore;
@@ -179,35 +180,42 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         var copy = command.ToArray();
         while (true)
         {
-            if (((IAppliesInSlices<KvResult>)this).TryApply(index, copy, out var result))
+            if (TryApply(index, copy, cold: null, out var result))
                 return result;
         }
     }
 
     bool IAppliesInSlices<KvResult>.TryApply(LogIndex index, ReadOnlyMemory<byte> command, out KvResult result)
     {
+        result = default;
+        return _options.ValueMemory is not { IsCongested: true } && TryApply(index, command, _coldCommands, out result);
+    }
+
+    /// <summary>Begins what a command waits for; <see langword="null"/> if it waits only for its next slice.</summary>
+    internal Task? BeginDiskWait() => _coldCommands.IsWaiting ? _coldCommands.LoadAsync()
+        : _options.ValueMemory is { IsCongested: true } values ? values.Unwritten.WaitAsync()
+        : null;
+
+    /// <summary>Whether a reader of a key's value must wait for the disk.</summary>
+    internal bool IsCold(KvKey key) => _state.Scratch is { Bytes: > 0 } && _state.Store.Find(key) is { IsCold: true };
+
+    private bool TryApply(LogIndex index, ReadOnlyMemory<byte> command, ColdReads? cold, out KvResult result)
+    {
         using var slice = Turns.Applying.BeginSlice();
         result = default;
-        if (_applying is null)
+        if (_applying is null && !_state.TryFinishTidying())
+            return false;
+        using (cold is null ? default : cold.Enter(_state))
         {
-            if (!_state.TryFinishTidying())
+            if (_applying is null)
+                Begin(index, command);
+            else if (_dispatch.IsPaused)
+                _result = _dispatch.Resume(_applying);
+            if (_applying is null || _dispatch.IsPaused || !TryShowChanges())
                 return false;
-            _state.Work.Visit();
-            _applying = KvCommandCodec.Decode(command);
-            _state.Command = command;
-            if (HasHistory && _applying.Parts.Protocol > _state.Format.Protocol)
-                Upgraded?.Invoke(_applying.Parts.Protocol);
-            _unseen = _state.History.End;
-            _result = _dispatch.Begin(index, _applying);
-        }
-        else if (_dispatch.IsPaused)
-        {
-            _result = _dispatch.Resume(_applying);
         }
 
         result = _result;
-        if (_dispatch.IsPaused || !TryShowChanges())
-            return false;
         var applied = _applying;
         _applying = null;
         _result = default;
@@ -218,6 +226,21 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         _state.TidyHistory();
         MeasureHistory();
         return true;
+    }
+
+    /// <summary>Applies the first slice of a command, unless it must wait for the disk.</summary>
+    private void Begin(LogIndex index, ReadOnlyMemory<byte> bytes)
+    {
+        _state.Work.Visit();
+        var command = KvCommandCodec.Decode(bytes);
+        if (!Prefetch.TryRun(_state, command.Request))
+            return;
+        _applying = command;
+        _state.Command = bytes;
+        if (HasHistory && command.Parts.Protocol > _state.Format.Protocol)
+            Upgraded?.Invoke(command.Parts.Protocol);
+        _unseen = _state.History.End;
+        _result = _dispatch.Begin(index, command);
     }
 
     /// <summary>Shows the watches the next slice of the command's changes.</summary>

@@ -28,6 +28,8 @@ internal sealed class DeletedValues(KvState state)
         var slots = Enumerable.Range(0, block.Count)
             .Where(slot => CanForget(first + slot, block.Links(slot))).ToHashSet();
         state.Work.Visit(Math.Min(block.Count, state.Sizes.SliceWork));
+        if (slots.Count > 0 && !state.TryRead(block, static block => block.Peek(), out _))
+            return true;
         if (slots.Count > 0)
             block.ForgetOldStates(slots, state.Scratch);
         block.Adjoin(next);

@@ -60,17 +60,8 @@ internal sealed class HistoryBlock
 
     public Span<byte> Free => _bytes.AsSpan(Used);
 
-    /// <summary>Reads so many records of each block, from a slot in the first one on.</summary>
-    public static IEnumerator<StoredRecord> Walk((HistoryBlock Block, int Count)[] blocks, int slot)
-    {
-        foreach (var (block, count) in blocks)
-        {
-            var bytes = block.Peek();
-            for (; slot < count; slot++)
-                yield return new(block.Record(slot, bytes), block.SeparateValue(slot), block.Links(slot).Previous);
-            slot = 0;
-        }
-    }
+    /// <summary>Whether the records are on the disk only.</summary>
+    public bool IsCold => _movable is { IsCold: true };
 
     /// <summary>The bytes of all records before one, in this block and earlier ones.</summary>
     public long BytesUpTo(int slot) => BytesBefore + _offsets[slot] + (_separateValues?.BytesBefore(slot) ?? 0);

@@ -17,7 +17,7 @@ internal static class InternalHistory
             return false;
         // In an old log, clients may append to these keys. Such a record needs the value after it.
         var last = state.Store.Find(request.Key)?.LastRecord ?? 0;
-        return last < state.History.Start || state.History.Read(last).Form <= HistoryRecord.Full;
+        return last < state.History.Start || state.History.FormOf(last) <= HistoryRecord.Full;
     }
 
     /// <summary>The part of an entry that the history keeps.</summary>

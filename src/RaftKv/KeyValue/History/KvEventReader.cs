@@ -16,6 +16,9 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
 
     private RangeRecords? _records;
 
+    // The record of the present step; 0 between two steps.
+    private long _number;
+
     // The changes of the revision Next that were returned, and those that the records have passed. The two differ
     // when a snapshot has replaced the state within a revision.
     private long _returned;
@@ -28,6 +31,9 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
 
     /// <summary>Whether some changes of the revision <see cref="Next"/> have been read, but perhaps not all.</summary>
     public bool IsWithinRevision => _returned > 0;
+
+    /// <summary>Whether the last read has ended because the next change is on the disk.</summary>
+    public bool WaitsForDisk => _number != 0;
 
     /// <summary>Why the next changes cannot be read; <see langword="null"/> if they can.</summary>
     public KvResult? Refusal => !machine.HasHistory || machine.AwaitsRevision
@@ -52,7 +58,7 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
 
     /// <summary>
     /// Reads the next changes, if there is no <see cref="Refusal"/>. There may be none yet. It ends within a revision
-    /// only if that revision alone fills a slice.
+    /// only if that revision alone fills a slice, or if it <see cref="WaitsForDisk"/>.
     /// </summary>
     /// <param name="changes">Gets the changes.</param>
     /// <param name="mostBytes">After so many bytes, the read ends before the next revision.</param>
@@ -83,7 +89,7 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
             var ends = IsWithinRevision
                 ? budget.IsSliceOver && budget.Total - workBeforeRevision >= budget.SliceWork
                 : budget.IsSliceOver || bytes > mostBytes || beganWithinRevision;
-            if (ends)
+            if (ends || WaitsForDisk)
                 break;
         }
 
@@ -96,24 +102,18 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
     public void Dispose()
     {
         _records = null;
+        _number = 0;
         machine.PausedEventReaders.Remove(this);
     }
 
     private KvEvent? Step(RangeRecords records)
     {
+        if (_number == 0)
+            _number = records.Step();
         KvEvent? change = null;
-        var state = machine.State;
-        var number = records.Step();
-        if (number != 0 && range.Contains(state.History.Read(number).KeyBytes))
-            _passed++;
-        if (_passed > _returned)
-        {
-            state.Work.Visit(EventWork);
-            change = state.Past.EventOf(number, previous);
-            Next = change.Revision;
-            _returned++;
-        }
-
+        if (_number != 0 && !machine.State.TryRead(this, static reader => reader.ReadRecord(), out change))
+            return null;
+        _number = 0;
         if (records.NextRevision is var next && next > Next)
         {
             Next = next;
@@ -122,6 +122,25 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
 
         if (records.IsComplete)
             Dispose();
+        return change;
+    }
+
+    /// <returns><see langword="null"/> if the record is of another range, or was returned before.</returns>
+    private KvEvent? ReadRecord()
+    {
+        var state = machine.State;
+        if (!range.Contains(state.History.Read(_number).KeyBytes))
+            return null;
+        if (_passed < _returned)
+        {
+            _passed++;
+            return null;
+        }
+
+        state.Work.Visit(EventWork);
+        var change = state.Past.EventOf(_number, previous);
+        Next = change.Revision;
+        _returned = ++_passed;
         return change;
     }
 }

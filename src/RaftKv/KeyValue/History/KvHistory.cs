@@ -163,6 +163,15 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
     /// <summary>Whether a change deleted its key.</summary>
     public bool IsDelete(long number) => LinksOf(number).IsDelete;
 
+    /// <summary>Whether a reader of a record must wait for the disk.</summary>
+    public bool IsCold(long number) => BlockOf(number).IsCold;
+
+    /// <summary>Reads the block of the last record, which <see cref="TakeBack"/> opens again.</summary>
+    public void PeekNewest() => BlockOf(Newest).Peek();
+
+    /// <inheritdoc cref="HistoryLinks.Form"/>
+    public byte FormOf(long number) => LinksOf(number).Form;
+
     /// <summary>Whether a change created its key.</summary>
     public bool IsCreation(long number) => LinksOf(number).Form == HistoryRecord.Absent;
 
@@ -268,27 +277,33 @@ internal sealed class KvHistory(Sizes sizes, ScratchSpace? space, WorkMeter work
         _first = Start = End;
     }
 
-    /// <summary>
-    /// Drops a record from before <see cref="Start"/>, so that much history does not hold up the node's loop.
-    /// </summary>
-    /// <returns>Its number, while its bytes can still be read; 0 if there is none.</returns>
-    public long Drop()
+    /// <summary>The record that <see cref="Drop"/> would drop; 0 if there is none.</summary>
+    public long NextToDrop()
     {
         (_first, Start) = (Existing(_first), Existing(Start));
         while (_firstBlock + _dropped < _first >> SlotBits)
             DropBlock();
 
-        if (!CanDrop)
+        return CanDrop ? _first : 0;
+    }
+
+    /// <summary>
+    /// Drops a record from before <see cref="Start"/>, so that much history does not hold up the node's loop.
+    /// </summary>
+    /// <returns>Its number; 0 if there is none.</returns>
+    public long Drop()
+    {
+        if (NextToDrop() == 0)
             return 0;
         BlockOf(_first).SeparateValue(SlotOf(_first))?.Drop();
         return _first++;
     }
 
     /// <summary>A view of the records from one on. It stays valid while the history goes on.</summary>
-    public IEnumerator<StoredRecord> Cut(long from)
+    public RecordWalk Cut(long from)
     {
         var first = (int)((from >> SlotBits) - _firstBlock);
-        return HistoryBlock.Walk([.. _blocks.Skip(first).Select(block => (block, block.Count))], SlotOf(from));
+        return new RecordWalk([.. _blocks.Skip(first).Select(block => (block, block.Count))], SlotOf(from));
     }
 
     private static int SlotOf(long number) => (int)(number & ((1 << SlotBits) - 1));

@@ -59,8 +59,8 @@ internal sealed class KvRevisionReader : IDisposable
         while (keys.MoveNext())
         {
             Work.Visit(SortWork);
-            if (keys.Version is { Exists: true } version)
-                run.Add(new IndexEntry(version.Metadata.ModRevision, keys.Entry));
+            if (keys.TryRead(0, static (keys, _) => IndexEntry.Of(keys), out var entry) && entry is not null)
+                run.Add(entry.Value);
             if (Work.IsSliceOver)
                 yield return EndRun(run);
         }
@@ -70,36 +70,48 @@ internal sealed class KvRevisionReader : IDisposable
 
     /// <summary>Reads all versions of all keys. A deletion has version 0. The index must be complete.</summary>
     /// <param name="mostValueBytes">Longer values are left out. Their lengths alone cost much less.</param>
-    public IEnumerable<Row> Read(int mostValueBytes)
+    /// <returns>The versions, and <see langword="null"/> where the slice ends because one is on the disk.</returns>
+    public IEnumerable<Row?> Read(int mostValueBytes)
     {
         var next = new PriorityQueue<int, (long Revision, int Run)>(
             _runs.Select((run, number) => (0, (run[0].Revision, number))));
+        Row? row;
         while (next.TryDequeue(out var position, out var lowest))
         {
             var run = _runs[lowest.Run];
             if (position + 1 < run.Length)
                 next.Enqueue(position + 1, (run[position + 1].Revision, lowest.Run));
             Work.Visit(SortWork);
-            yield return Read(run[position].Entry, record: 0, mostValueBytes);
+            do
+                yield return row = TryRead(run[position].Entry, record: 0, mostValueBytes);
+            while (row is null);
         }
 
         for (long read = 0, number = _first; read < _records; read++)
         {
             number = read == 0 ? number : _state.History.After(number);
-            yield return _state.History.IsDelete(number)
-                ? new Row(_state.Past.EventOf(number, KvPrevious.None).Item, ValueLength: 0, Entry: null, number)
-                : Read(entry: null, number, mostValueBytes);
+            do
+                yield return row = TryRead(entry: null, number, mostValueBytes);
+            while (row is null);
         }
     }
 
     /// <summary>Reads a key whose value was left out, in the same step or in a later one.</summary>
-    public KvItem ReadWithValue(in Row row) => VersionOf(row.Entry, row.Record).Read();
+    /// <returns><see langword="null"/> if the slice ends because it is on the disk.</returns>
+    public KvItem? TryReadWithValue(in Row row) => TryRead(row.Entry, row.Record, int.MaxValue)?.Item;
 
     /// <summary>Lets the history forget the records.</summary>
     public void Dispose() => _state.Unpin(_pin);
 
+    private Row? TryRead(KvEntry? entry, long record, int mostValueBytes) => _state.TryRead(
+        (reader: this, entry, record, mostValueBytes),
+        static at => at.reader.Read(at.entry, at.record, at.mostValueBytes),
+        out var row) ? row : null;
+
     private Row Read(KvEntry? entry, long record, int mostValueBytes)
     {
+        if (entry is null && _state.History.IsDelete(record))
+            return new Row(_state.Past.EventOf(record, KvPrevious.None).Item, ValueLength: 0, Entry: null, record);
         var version = VersionOf(entry, record);
         var length = version.ValueLength;
         return new Row(version.Read(withValue: length <= mostValueBytes), length, entry, record);
@@ -135,6 +147,9 @@ internal sealed class KvRevisionReader : IDisposable
     /// <summary>Shares the entry with the store. A key object would more than double the index.</summary>
     private readonly record struct IndexEntry(long Revision, KvEntry Entry) : IComparable<IndexEntry>
     {
+        public static IndexEntry? Of(RangeCursor keys) =>
+            keys.Version is { Exists: true } version ? new(version.Metadata.ModRevision, keys.Entry) : null;
+
         public int CompareTo(IndexEntry other) => Revision != other.Revision
             ? Revision.CompareTo(other.Revision)
             : Entry.KeyBytes.SequenceCompareTo(other.Entry.KeyBytes);

@@ -38,8 +38,8 @@ internal sealed class KvView : IDisposable
         var items = new List<KvItem>();
         while (_keys.MoveNext())
         {
-            if (_keys.Version is { Exists: true } version)
-                items.Add(version.Read(withValues));
+            if (_keys.TryRead(withValues, ReadItem, out var item) && item is not null)
+                items.Add(item.Value);
             if (items.Count == mostItems || _state.Work.IsSliceOver)
                 return items;
         }
@@ -56,4 +56,7 @@ internal sealed class KvView : IDisposable
         _state = null;
         _keys = null;
     }
+
+    private static KvItem? ReadItem(RangeCursor keys, bool withValue) =>
+        keys.Version is { Exists: true } version ? version.Read(withValue) : null;
 }

@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+
 namespace RaftKv.KeyValue;
 
 /// <summary>
@@ -15,6 +17,7 @@ internal sealed class RangeCursor(KvState state, KvScan range, long position)
 
     // The state's changes when the enumerations began.
     private long _changes = -1;
+    private bool _repeats;
 
     /// <summary>Whether to stop at deleted keys even if nothing has changed since the position.</summary>
     public bool VisitsDeleted { get; init; }
@@ -33,11 +36,15 @@ internal sealed class RangeCursor(KvState state, KvScan range, long position)
     /// <summary>Moves to the next key. Do not call it again after the end.</summary>
     public bool MoveNext()
     {
+        var repeats = _repeats;
+        _repeats = false;
         if (_single is not null)
-            return _entry is null && Find(_single);
+            return (_entry is null || repeats) && Find(_single);
         // A change may have moved a key between the present and the deleted ones.
         if (_changes != state.Changes)
-            Seek(_entry?.Key.Next ?? range.First);
+            Seek(repeats ? Entry.Key : _entry?.Key.Next ?? range.First);
+        else if (repeats)
+            return true;
         IsDeleted = _deleted is not null
             && (_present is null || _deleted.Current.KeyBytes.SequenceCompareTo(_present.Current.KeyBytes) < 0);
         ref var source = ref IsDeleted ? ref _deleted : ref _present;
@@ -47,6 +54,17 @@ internal sealed class RangeCursor(KvState state, KvScan range, long position)
         if (!source.MoveNext())
             source = null;
         return range.Reaches(_entry.KeyBytes);
+    }
+
+    /// <summary>Runs a step on the present key, see <see cref="KvState.TryRead"/>.</summary>
+    /// <returns>False if the slice is over, and <see cref="MoveNext"/> will stop at the same key again.</returns>
+    public bool TryRead<TArgument, TResult>(
+        TArgument argument, Func<RangeCursor, TArgument, TResult> step, [MaybeNullWhen(false)] out TResult result)
+    {
+        if (state.TryRead((keys: this, argument, step), static at => at.step(at.keys, at.argument), out result))
+            return true;
+        _repeats = true;
+        return false;
     }
 
     private static IEnumerator<KvEntry>? Begin(IKvStore store, KvKey from)

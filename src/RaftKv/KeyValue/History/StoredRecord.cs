@@ -11,8 +11,9 @@ internal readonly record struct StoredRecord(ReadOnlyMemory<byte> Bytes, Movable
     /// <summary>Writes the whole record. If its old value is on the disk, it stays there.</summary>
     public void WriteTo(IBufferWriter<byte> destination)
     {
+        // The read may be given up, so it comes first.
+        var value = SeparateValue is { } separate ? separate.Peek().AsSpan() : [];
         destination.Write(Bytes.Span);
-        if (SeparateValue is { } value)
-            destination.Write(value.Peek().AsSpan());
+        destination.Write(value);
     }
 }

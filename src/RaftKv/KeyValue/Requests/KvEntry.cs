@@ -127,6 +127,16 @@ internal sealed class KvEntry
         Lease = Lease,
     };
 
+    /// <summary>Whether a reader of the value must wait for the disk.</summary>
+    public bool IsCold => Movable is { IsCold: true };
+
+    /// <summary>Whether <see cref="TakeValue"/> has taken the value.</summary>
+    public bool HasLostValue => _separate is byte[] { Length: 0 } && _length > 0;
+
+    /// <summary>The loop reads the keys of the cluster and of a controller at any time, so they never move.</summary>
+    private bool MayMove =>
+        !KeyBytes.StartsWith(KvKey.InternalPrefix) && !HasKey(KvKey.OfShardMap) && !HasKey(KvKey.OfNodeLimits);
+
     private bool IsInline => _separate is null;
 
     private int InlineCapacity => _bytes.Length - _keyLength;
@@ -161,7 +171,7 @@ internal sealed class KvEntry
     public void Put(ReadOnlySpan<byte> value, ReadOnlyMemory<byte> command = default, ScratchSpace? space = null)
     {
         Drop();
-        if (MovableBytes.TryShare(space, command, value) is { } shared)
+        if (MayMove && MovableBytes.TryShare(space, command, value) is { } shared)
         {
             SetSeparate(shared, value.Length, HashOfBlocks(value, from: 0));
         }
@@ -205,9 +215,7 @@ internal sealed class KvEntry
     /// <summary>Lets the value move to the disk, unless it is short.</summary>
     public void LetMove(ScratchSpace? space)
     {
-        if (space is null || Movable is not null || _length < space.Memory.SmallestBytes)
-            return;
-        if (space.Memory.Discards && KeyBytes.StartsWith(KvKey.InternalPrefix))
+        if (space is null || Movable is not null || _length < space.Memory.SmallestBytes || !MayMove)
             return;
         SetSeparate(new MovableBytes(space, IsInline ? LiveValue.ToArray() : Buffer, _length), _length, ValueHash);
     }

@@ -46,6 +46,9 @@ public sealed class KvKey : IEquatable<KvKey>, IComparable<KvKey>
     /// <summary>The key under which a controller keeps the map of the shards.</summary>
     internal static KvKey OfShardMap { get; } = "shards";
 
+    /// <summary>The key under which a controller keeps the limits of the nodes.</summary>
+    internal static KvKey OfNodeLimits { get; } = "limits";
+
     internal ReadOnlySpan<byte> Span => _bytes;
 
     /// <summary>The key's own array, for <see cref="Sharing"/>. Never change it.</summary>

@@ -12,8 +12,8 @@ internal sealed class ChangedEntries(KvState state, long first, long end) : IEnt
     private readonly Dictionary<KvKey, KvItem> _kept = [];
     private long _next = state.History.Existing(first);
 
-    // Stands on the record before _next. Unlike KvHistory.Read, it brings no block back from the disk.
-    private readonly IEnumerator<StoredRecord> _records = state.History.Cut(state.History.Existing(first));
+    // Stands on the record _next.
+    private readonly RecordWalk _records = state.History.Cut(state.History.Existing(first));
 
     /// <summary>The first record.</summary>
     public long First => first;
@@ -33,13 +33,19 @@ internal sealed class ChangedEntries(KvState state, long first, long end) : IEnt
     {
         if (_next >= end)
             return CutStep.End;
-        var number = _next;
-        _next = state.History.After(number);
-        _records.MoveNext();
-        var later = state.History.NextOfKey(number);
+        if (!state.TryRead(this, static entries => entries.ReadNext(), out var step))
+            return CutStep.Nothing;
+        _next = state.History.After(_next);
+        _records.Advance();
+        return step;
+    }
+
+    private CutStep ReadNext()
+    {
+        var bytes = _records.Read()!.Value.Bytes.Span;
+        var later = state.History.NextOfKey(_next);
         if (later != 0 && later < end)
             return CutStep.Nothing;
-        var bytes = _records.Current.Bytes.Span;
         var reader = new SpanReader(bytes, "history");
         var record = HistoryRecord.Read(ref reader);
         var key = new KvKey(bytes[record.Key]);

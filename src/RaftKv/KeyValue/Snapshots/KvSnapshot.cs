@@ -195,8 +195,7 @@ internal static class KvSnapshot
         {
             if (entry is null || entry.LastRecord >= firstChange)
                 throw reader.Malformed("flags", "refer to a value that is not in the other snapshot");
-            entry.LastRecord = state.History.Add(
-                record.Revision, key, entry, entry.LastRecord, record.IsDelete ? KvChange.Delete : KvChange.Replace);
+            state.RecordBeforeSet(key, entry, record.Revision, record.IsDelete ? KvChange.Delete : KvChange.Replace);
         }
         else
         {

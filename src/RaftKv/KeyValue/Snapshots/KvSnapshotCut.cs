@@ -8,7 +8,7 @@ namespace RaftKv.KeyValue;
 /// Writes a state as it was when this object was created, or what had changed since the last one, block by block (see
 /// <see cref="KvSnapshot"/>). Only the small parts of sessions are copied at once.
 /// </summary>
-internal sealed class KvSnapshotCut : IOptionalCut
+internal sealed class KvSnapshotCut : IOptionalCut, IPausingCut
 {
     private readonly KvState _state;
     private readonly IEntriesCut _entries;
@@ -16,7 +16,8 @@ internal sealed class KvSnapshotCut : IOptionalCut
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly IEnumerator<(long Id, long TtlMs, long DueMs)>? _leases;
     private readonly IEnumerator<int> _sessions;
-    private readonly IEnumerator<StoredRecord>? _history;
+    private readonly RecordWalk? _history;
+    private readonly ColdReads _cold = new();
     private readonly ArrayBufferWriter<byte> _hash = new();
 
     // Each call writes a part of the block, and returns whether the part of the snapshot is complete.
@@ -102,6 +103,14 @@ internal sealed class KvSnapshotCut : IOptionalCut
         return false;
     }
 
+    public bool WriteAvailable(IBufferWriter<byte> writer)
+    {
+        using (_cold.Enter(_state))
+            return WriteNext(writer);
+    }
+
+    Task IPausingCut.WaitAsync() => _cold.IsWaiting ? _cold.LoadAsync() : Task.CompletedTask;
+
     public void Confirm() => _state.Unsaved.EndOptional(isSaved: true);
 
     public void Dispose()
@@ -109,7 +118,6 @@ internal sealed class KvSnapshotCut : IOptionalCut
         _state.EndCut();
         _leases?.Dispose();
         _sessions.Dispose();
-        _history?.Dispose();
     }
 
     private bool WriteLeases()
@@ -158,16 +166,24 @@ internal sealed class KvSnapshotCut : IOptionalCut
         while (_block.WrittenCount < BlockBytes && !_state.Work.IsSliceOver)
         {
             _state.Work.Visit();
-            if (_history is null || !_history.MoveNext())
+            if (_state.TryRead(this, static cut => cut.TryWriteRecord(), out var hasRecord) && !hasRecord)
                 return true;
-            var record = _history.Current;
-            if (record.Previous < _changes?.First)
-                HistoryRecord.WriteFirst(record, _block);
-            else
-                record.WriteTo(_block);
         }
 
         return false;
+    }
+
+    /// <returns>False after the last one.</returns>
+    private bool TryWriteRecord()
+    {
+        if (_history?.Read() is not { } record)
+            return false;
+        if (record.Previous < _changes?.First)
+            HistoryRecord.WriteFirst(record, _block);
+        else
+            record.WriteTo(_block);
+        _history.Advance();
+        return true;
     }
 
     private bool WriteClass() => _class is { IsCompletedSuccessfully: true, Result: { } image }

@@ -138,7 +138,10 @@ internal sealed class KvSnapshotReader
                 _expected = Expected.Sessions;
         }
 
-        if (_expected == Expected.Sessions)
-            _leases.RemoveEnded(ref reader);
+        if (_expected != Expected.Sessions)
+            return;
+        if (_state.EntriesWithoutValue > 0)
+            throw reader.Malformed("changes", "lack a key that the history has changed");
+        _leases.RemoveEnded(ref reader);
     }
 }

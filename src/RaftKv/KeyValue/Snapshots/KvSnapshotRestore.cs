@@ -9,10 +9,11 @@ namespace RaftKv.KeyValue;
 /// <param name="reservedBytes">The memory that the account holds for the new state already.</param>
 /// <param name="replace">Gets the complete state.</param>
 internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, Action<KvState> replace)
-    : ISnapshotRestore
+    : ISnapshotRestore, IPausingRestore
 {
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly KvSnapshotReader _reader = new(options);
+    private readonly ColdReads _cold = new();
 
     /// <summary>The bytes of the complete blocks so far.</summary>
     public long AcceptedBytes { get; private set; }
@@ -23,8 +24,18 @@ internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, A
     /// <summary>Frees the memory and the scratch file of a restore that will not be completed.</summary>
     public void Abandon() => _reader.State.Close();
 
+    /// <summary>Waits until the scratch file has caught up.</summary>
+    public async Task WaitAsync()
+    {
+        if (_cold.IsWaiting)
+            await _cold.LoadAsync();
+        while (options.ValueMemory is { IsCongested: true } values)
+            await values.Unwritten.WaitAsync();
+    }
+
     public void Read(ReadOnlySpan<byte> bytes)
     {
+        using var cold = _cold.Enter(_reader.State);
         while (!bytes.IsEmpty)
         {
             if (_block.WrittenCount < sizeof(int))

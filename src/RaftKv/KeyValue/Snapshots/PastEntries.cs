@@ -28,7 +28,9 @@ internal sealed class PastEntries(KvState state, long position) : IEntriesCut
         _hasEnded = _hasEnded || !_keys.MoveNext();
         if (_hasEnded)
             return CutStep.End;
-        if (ReadAtPosition(_keys.Entry) is not { } item)
+        if (!_keys.TryRead(this, static (keys, entries) => entries.ReadAtPosition(keys.Entry), out var found))
+            return CutStep.Nothing;
+        if (found is not { } item)
             return CutStep.Absent;
         Current = item;
         return CutStep.Entry;

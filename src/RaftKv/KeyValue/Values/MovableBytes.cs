@@ -42,8 +42,7 @@ internal sealed class MovableBytes
         _start = start;
         try
         {
-            if (evictsOthers || space.Memory.HasSpaceFor(bytes.Length) || !TryWriteFile(bytes))
-                Enter(bytes);
+            Enter(bytes, leavesFirst: !evictsOthers && !space.Memory.HasSpaceFor(bytes.Length));
         }
         catch (IOException)
         {
@@ -55,10 +54,16 @@ internal sealed class MovableBytes
 
     public int Length => _length;
 
+    /// <summary>The memory of the bytes, which must not be cold.</summary>
+    public int MemoryBytes => _bytes!.Length;
+
     public ScratchSpace Space => _space;
 
     /// <summary>Whether a reader must wait for the disk.</summary>
     public bool IsCold => _bytes is null;
+
+    /// <summary>Whether the bytes count as memory, and must be written before they can leave it.</summary>
+    private bool IsUnwritten => _node is not null && _extent is null && !_space.IsClosed && !_space.Memory.Discards;
 
     /// <summary>Keeps a value where it is, in a command of the log. The whole array counts as its memory.</summary>
     /// <returns><see langword="null"/> if the value must be copied: it is short, or only a part of the array.</returns>
@@ -75,29 +80,74 @@ internal sealed class MovableBytes
             : null;
     }
 
+    /// <summary>Writes values of one store off the loop, and frees their memory. They stay readable meanwhile.</summary>
+    /// <exception cref="IOException">The disk has failed or is full. The remaining values stay.</exception>
+    public static async Task MoveToDiskAsync(ScratchSpace space, IEnumerable<MovableBytes> leaving)
+    {
+        var writes = leaving.Where(value => value.IsUnwritten)
+            .Select(value => (Value: value, Bytes: value.Seal(), Extent: space.Reserve(value._length))).ToArray();
+        if (writes.Length == 0)
+            return;
+        var written = 0;
+        try
+        {
+            await space.RunAsync(() =>
+            {
+                for (; written < writes.Length; written++)
+                    space.WriteTo(writes[written].Extent, writes[written].Bytes);
+            });
+        }
+        finally
+        {
+            foreach (var (position, (value, _, extent)) in writes.Index())
+                value.EndWrite(extent, isWritten: position < written);
+        }
+    }
+
     /// <summary>Returns the bytes, and keeps them in memory from now on.</summary>
     public ArraySegment<byte> Read()
     {
         _wasRead = true;
-        if (!IsCold)
-            return Peek();
-        var bytes = ReadFile();
-        Enter(bytes);
+        var bytes = Get(isKept: true);
+        Keep(bytes);
         return bytes;
     }
 
     /// <summary>Returns the bytes, but leaves them where they are, for a reader that reads everything once.</summary>
-    public ArraySegment<byte> Peek() => new(_bytes ?? ReadFile(), _start, _length);
+    public ArraySegment<byte> Peek() => Get(isKept: false);
 
     /// <summary>Copies a part of bytes that are on the disk, and leaves them there.</summary>
     public byte[] PeekCold(Range part)
     {
+        if (_space.Reader?.Find(this) is { } held)
+            return [.. held.AsSpan()[part]];
         // The checksum covers all bytes.
         var buffer = ArrayPool<byte>.Shared.Rent(_length);
-        ReadFile(buffer.AsSpan(0, _length));
-        var copy = buffer[part];
-        ArrayPool<byte>.Shared.Return(buffer);
-        return copy;
+        try
+        {
+            ReadFile(buffer.AsSpan(0, _length), isKept: false);
+            return buffer[part];
+        }
+        finally
+        {
+            ArrayPool<byte>.Shared.Return(buffer);
+        }
+    }
+
+    /// <summary>Reads the bytes off the loop.</summary>
+    /// <param name="isKept">Whether they stay in memory from now on.</param>
+    /// <returns><see langword="null"/> if they are dropped.</returns>
+    public async Task<ArraySegment<byte>?> LoadAsync(bool isKept)
+    {
+        if (_bytes is not null)
+            return new(_bytes, _start, _length);
+        if (_space.IsClosed || _extent is not { } extent)
+            return null;
+        var bytes = await _space.ReadAsync(extent, _length);
+        Verify(bytes);
+        if (isKept && _extent is not null && !_space.IsClosed)
+            Keep(bytes);
+        return bytes;
     }
 
     /// <summary>Returns the bytes to somebody who will change them. This object has none any more.</summary>
@@ -126,11 +176,17 @@ internal sealed class MovableBytes
     }
 
     /// <summary>Frees the memory. Writes the bytes to the file if they are not there yet.</summary>
-    /// <returns>False if the disk is full, so the bytes stay.</returns>
+    /// <returns>False if that is left to <see cref="MoveToDiskAsync"/>.</returns>
     public bool TryMoveToDisk()
     {
-        if (_extent is null && !TryWriteFile(_bytes!))
-            return false;
+        if (IsUnwritten)
+        {
+            _space.Work?.WriteDisk(_length);
+            if (_space.Memory.IsOffLoop)
+                return false;
+            _extent = _space.Write(Seal());
+        }
+
         Leave();
         return true;
     }
@@ -142,11 +198,27 @@ internal sealed class MovableBytes
             Uncount();
     }
 
-    private void Enter(byte[] bytes)
+    private ArraySegment<byte> Get(bool isKept)
+    {
+        var bytes = _bytes is not null ? new(_bytes, _start, _length) : _space.Reader?.Find(this) ?? ReadFile(isKept);
+        _space.Reader?.Hold(this, bytes);
+        return bytes;
+    }
+
+    /// <summary>Brings bytes back into the memory, unless those that must give way cannot leave.</summary>
+    private void Keep(ArraySegment<byte> bytes)
+    {
+        if (!IsCold || _space.Memory.IsCongested)
+            return;
+        _start = (ushort)bytes.Offset;
+        Enter(bytes.Array!);
+    }
+
+    private void Enter(byte[] bytes, bool leavesFirst = false)
     {
         _bytes = bytes;
         _node = new LinkedListNode<MovableBytes>(this);
-        _space.Memory.Add(_node, bytes.Length);
+        _space.Memory.Add(_node, bytes.Length, leavesFirst);
     }
 
     private void Leave()
@@ -159,39 +231,38 @@ internal sealed class MovableBytes
     private void Uncount()
     {
         if (_node is not null)
-            _space.Memory.Remove(_node, _bytes!.Length);
+            _space.Memory.Remove(_node);
         _node = null;
     }
 
-    private bool TryWriteFile(byte[] buffer)
+    /// <summary>Takes the checksum of the bytes that are about to be written.</summary>
+    private ArraySegment<byte> Seal()
     {
-        var memory = _space.Memory;
-        if (_space.IsClosed || memory.Discards)
-            return true;
-        if (memory.IsDiskFull)
-            return false;
-        var bytes = buffer.AsSpan(_start, _length);
+        var bytes = new ArraySegment<byte>(_bytes!, _start, _length);
         _checksum = XxHash3.HashToUInt64(bytes);
-        try
-        {
-            _extent = _space.Write(bytes);
-        }
-        catch (IOException failure) when (memory.Evictors.Count > 0 && memory.IsLackOfRoom(failure))
-        {
-            memory.IsDiskFull = true;
-        }
-
-        return !memory.IsDiskFull;
-    }
-
-    private byte[] ReadFile()
-    {
-        var bytes = new byte[_length];
-        ReadFile(bytes);
         return bytes;
     }
 
-    private void ReadFile(Span<byte> bytes)
+    private void EndWrite(int extent, bool isWritten)
+    {
+        if (!isWritten || !IsUnwritten)
+        {
+            _space.Free(extent, _length);
+            return;
+        }
+
+        _extent = extent;
+        Leave();
+    }
+
+    private ArraySegment<byte> ReadFile(bool isKept)
+    {
+        var bytes = new byte[_length];
+        ReadFile(bytes, isKept);
+        return bytes;
+    }
+
+    private void ReadFile(Span<byte> bytes, bool isKept)
     {
         if (_space.Memory.Discards)
         {
@@ -199,7 +270,15 @@ internal sealed class MovableBytes
             return;
         }
 
-        _space.Read(_extent!.Value, bytes);
+        if (_space.Reader is not { IsTrying: true } reader)
+            _space.Read(_extent!.Value, bytes);
+        else if (!_space.TryRead(_extent!.Value, bytes))
+            reader.Miss(this, isKept);
+        Verify(bytes);
+    }
+
+    private void Verify(ReadOnlySpan<byte> bytes)
+    {
         if (XxHash3.HashToUInt64(bytes) != _checksum)
             throw new IOException($"{_space}: the disk returned other bytes than were written.");
     }

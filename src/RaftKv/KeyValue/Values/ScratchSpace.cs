@@ -13,7 +13,7 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 {
     private const int UnitBits = 10;
 
-    /// <summary>The most units that one step discards, because the loop waits for the file system.</summary>
+    /// <summary>The most units that one step discards, because reads wait behind it.</summary>
     private const int UnitsInStep = 1024;
 
     // The free extents by the logarithm of their length. The first ones are used first, which keeps the file short.
@@ -28,6 +28,9 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     /// <summary>Counts the reads and writes as work.</summary>
     public WorkMeter? Work { get; init; }
 
+    /// <summary>The reader whose slice is running; <see langword="null"/>: a read of the file blocks.</summary>
+    public ColdReads? Reader { get; set; }
+
     /// <summary>Whether nobody needs the data any more.</summary>
     public bool IsClosed { get; private set; }
 
@@ -40,36 +43,63 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     /// <summary>The most <see cref="Bytes"/> since the free extents were last discarded.</summary>
     public long PeakBytes { get; private set; }
 
-    /// <summary>Stores bytes.</summary>
+    private IScratchFile File => _file ??= memory.CreateFile();
+
+    /// <summary>Stores bytes, and blocks meanwhile.</summary>
     /// <returns>Their extent.</returns>
     public int Write(ReadOnlySpan<byte> bytes)
     {
-        Work?.WriteDisk(bytes.Length);
-        var extent = Allocate(OrderOf(bytes.Length));
-        Bytes += bytes.Length;
+        var extent = Reserve(bytes.Length);
         try
         {
-            _file ??= memory.CreateFile();
-            var units = 1 << OrderOf(bytes.Length);
-            _writtenEnd = Math.Max(_writtenEnd, extent + units);
-            _file.WriteExtent((long)extent << UnitBits, bytes, (long)units << UnitBits);
+            WriteTo(extent, bytes);
         }
         catch (IOException)
         {
-            // The node survives a full disk.
             Free(extent, bytes.Length);
             throw;
         }
 
+        return extent;
+    }
+
+    /// <summary>Takes an extent for so many bytes.</summary>
+    public int Reserve(int length)
+    {
+        var extent = Allocate(OrderOf(length));
+        _writtenEnd = Math.Max(_writtenEnd, extent + (1 << OrderOf(length)));
+        Bytes += length;
         PeakBytes = Math.Max(PeakBytes, Bytes);
         return extent;
     }
 
+    /// <inheritdoc cref="IScratchFile.RunAsync"/>
+    public async ValueTask RunAsync(Action operations) => await File.RunAsync(operations);
+
+    /// <summary>Fills a reserved extent. This may run in <see cref="RunAsync"/>.</summary>
+    public void WriteTo(int extent, ReadOnlySpan<byte> bytes) =>
+        File.WriteExtent((long)extent << UnitBits, bytes, 1L << OrderOf(bytes.Length) << UnitBits);
+
+    /// <summary>Reads an extent, and blocks meanwhile.</summary>
     public void Read(int extent, Span<byte> destination)
     {
-        Reads++;
-        Work?.ReadDisk(destination.Length);
-        _file!.Read((long)extent << UnitBits, destination);
+        CountRead(destination.Length);
+        File.Read((long)extent << UnitBits, destination);
+    }
+
+    /// <inheritdoc cref="IScratchFile.TryRead"/>
+    public bool TryRead(int extent, Span<byte> destination)
+    {
+        CountRead(destination.Length);
+        return File.TryRead((long)extent << UnitBits, destination);
+    }
+
+    /// <summary>Reads an extent off the loop. It may be freed meanwhile, because later writes wait.</summary>
+    public async Task<byte[]> ReadAsync(int extent, int length)
+    {
+        byte[] bytes = [];
+        await RunAsync(() => File.Read((long)extent << UnitBits, bytes = new byte[length]));
+        return bytes;
     }
 
     public void Free(int extent, int length)
@@ -88,7 +118,8 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
         for (var next = 0; !IsClosed && FirstFree(next) is var (start, end);)
         {
             next = Math.Min(end, start + UnitsInStep);
-            _file!.Discard((long)start << UnitBits, (long)(next - start) << UnitBits);
+            var length = (long)(next - start) << UnitBits;
+            await RunAsync(() => File.Discard((long)start << UnitBits, length));
             await takeTurn();
         }
     }
@@ -105,6 +136,12 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     public override string ToString() => $"{_file}";
 
     private static int OrderOf(int length) => BitOperations.Log2((uint)(length - 1) >> UnitBits << 1 | 1);
+
+    private void CountRead(int length)
+    {
+        Reads++;
+        Work?.ReadDisk(length);
+    }
 
     /// <summary>The first free units from one on, in the part of the file that was ever written.</summary>
     private (int Start, int End)? FirstFree(int from)

@@ -30,9 +30,6 @@ public sealed class ValueMemory(
     // In the order in which they move, except that a value that was read since gets a second chance.
     private readonly LinkedList<MovableBytes> _inMemory = [];
 
-    // The values that should have moved, but have found the disk full.
-    private readonly LinkedList<MovableBytes> _unwritten = [];
-
     // Values from here on may belong to a closed store.
     private LinkedListNode<MovableBytes>? _unchecked;
 
@@ -56,17 +53,25 @@ public sealed class ValueMemory(
     /// </summary>
     internal List<Action> Evictors { get; } = [];
 
+    /// <summary>Whether a store runs, so that the loop must not wait for the disk.</summary>
+    internal bool IsOffLoop => Evictors.Count > 0;
+
+    internal UnwrittenValues Unwritten => field ??= new(this);
+
+    /// <inheritdoc cref="UnwrittenValues.IsCongested"/>
+    internal bool IsCongested => Unwritten.IsCongested;
+
     /// <summary>Whether the values take memory that other uses need, or may belong to a closed store.</summary>
-    internal bool NeedsEvictor => (Bytes > Account.ValueCapacityBytes && _inMemory.Count > 0) || _unchecked is not null;
+    internal bool NeedsEvictor =>
+        (StayingBytes > CapacityBytes && _inMemory.Count > 0) || _unchecked is not null || Unwritten.AreDue;
 
     /// <summary>Says whether a failure is only a full disk. A running store then keeps the value in memory.</summary>
     internal Func<IOException, bool> IsLackOfRoom { get; set; } = static _ => false;
 
-    /// <summary>Whether a write has found the disk full, so that none is tried before <see cref="Retry"/>.</summary>
-    internal bool IsDiskFull { get; set; }
-
     /// <summary>Whether the values without room on the disk take so much memory that no store may grow.</summary>
-    internal bool IsOverflowing => IsDiskFull && Bytes - CapacityBytes > Account.Policy.UnwrittenValueBytes;
+    internal bool IsOverflowing => Unwritten.IsDiskFull && Bytes - CapacityBytes > Account.Policy.UnwrittenValueBytes;
+
+    private long StayingBytes => Bytes - Unwritten.LeavingBytes;
 
     private long CapacityBytes => Math.Min(maxBytes, Account.ValueCapacityBytes);
 
@@ -80,34 +85,37 @@ public sealed class ValueMemory(
     internal IScratchFile CreateFile() => createFile();
 
     /// <summary>Whether further bytes fit without an eviction.</summary>
-    internal bool HasSpaceFor(int bytes) => Bytes + bytes <= CapacityBytes;
+    internal bool HasSpaceFor(int bytes) => StayingBytes + bytes <= CapacityBytes;
 
     /// <summary>Counts bytes that are in memory now. Others may have to move, or even these.</summary>
-    internal void Add(LinkedListNode<MovableBytes> added, int bytes)
+    internal void Add(LinkedListNode<MovableBytes> added, int bytes, bool leavesFirst)
     {
         Bytes += bytes;
         Account.Add(MemoryUse.Values, bytes);
-        _inMemory.AddLast(added);
+        if (leavesFirst)
+            _inMemory.AddFirst(added);
+        else
+            _inMemory.AddLast(added);
         EvictFor(bytes);
     }
 
     /// <summary>Evicts for added values at once, and for the growth of other uses in later turns.</summary>
     internal void EvictFor(long addedBytes = 0)
     {
-        if (Evictors.Count == 0)
+        if (!IsOffLoop)
             Evict(Bytes);
-        else if (!Evict(addedBytes + Math.Min(ExtraEvictedBytes, Sizes.EvictedBytes)))
+        else if (!Evict(addedBytes + Math.Min(ExtraEvictedBytes, Sizes.EvictedBytes)) || Unwritten.AreDue)
             Evictors[^1]();
     }
 
-    /// <summary>Moves values to the disk until the rest fits, or until it has freed so many bytes.</summary>
+    /// <summary>Lets values leave until the rest fits, or until so many bytes have left.</summary>
     /// <returns>Whether the rest fits.</returns>
     internal bool Evict(long mostBytes)
     {
         var spared = 0;
         var capacity = CapacityBytes;
-        var most = Math.Max(capacity, Bytes - mostBytes);
-        while (Bytes > most && _inMemory.First is { } next)
+        var most = Math.Max(capacity, StayingBytes - mostBytes);
+        while (StayingBytes > most && _inMemory.First is { } next)
         {
             if (next.Value.TakeChance() && spared++ < MostSpared)
             {
@@ -117,29 +125,40 @@ public sealed class ValueMemory(
             else if (!next.Value.TryMoveToDisk())
             {
                 Unlink(next);
-                _unwritten.AddLast(next);
+                Unwritten.Add(next);
             }
         }
 
-        return Bytes <= capacity || _inMemory.Count == 0;
+        return StayingBytes <= capacity || _inMemory.Count == 0;
     }
 
     /// <summary>Tries again to move the values that have found the disk full.</summary>
     internal void Retry()
     {
-        if (!IsDiskFull)
+        if (!Unwritten.IsDiskFull)
             return;
-        QueueUnwritten();
+        Unwritten.ReturnTo(_inMemory);
         EvictFor();
+    }
+
+    /// <summary>Leaves the work of a store that stops to another one.</summary>
+    internal void RemoveEvictor(Action evictor)
+    {
+        Evictors.Remove(evictor);
+        if (IsOffLoop)
+            Evictors[^1]();
+        else
+            Unwritten.ReturnTo(_inMemory);
     }
 
     /// <summary>Lets go of the values of closed stores, which would otherwise stay until the memory is full.</summary>
     internal void ReleaseClosed()
     {
-        QueueUnwritten();
+        var wereLeaving = Unwritten.LeavingBytes > 0;
+        Unwritten.ReturnTo(_inMemory);
         _unchecked = _inMemory.First;
-        ContinueReleasing(Evictors.Count == 0 ? int.MaxValue : Sizes.SliceWork);
-        if (_unchecked is not null)
+        ContinueReleasing(IsOffLoop ? Sizes.SliceWork : int.MaxValue);
+        if (_unchecked is not null || wereLeaving)
             Evictors[^1]();
     }
 
@@ -154,27 +173,18 @@ public sealed class ValueMemory(
         }
     }
 
-    internal void Remove(LinkedListNode<MovableBytes> removed, int bytes)
+    internal void Remove(LinkedListNode<MovableBytes> removed)
     {
-        Bytes -= bytes;
-        Account.Add(MemoryUse.Values, -bytes);
-        Unlink(removed);
+        Bytes -= removed.Value.MemoryBytes;
+        Account.Add(MemoryUse.Values, -removed.Value.MemoryBytes);
+        if (!Unwritten.TryRemove(removed))
+            Unlink(removed);
     }
 
     private void Unlink(LinkedListNode<MovableBytes> node)
     {
         if (node == _unchecked)
             _unchecked = node.Next;
-        node.List!.Remove(node);
-    }
-
-    private void QueueUnwritten()
-    {
-        IsDiskFull = false;
-        while (_unwritten.Last is { } last)
-        {
-            _unwritten.RemoveLast();
-            _inMemory.AddFirst(last);
-        }
+        _inMemory.Remove(node);
     }
 }

@@ -56,6 +56,8 @@ internal sealed class StoreOwner(
 
     public bool IsLeftBehind(NodeId member) => heaps.IsLeftBehind(member);
 
+    public Task? BeginDiskWait() => machine.BeginDiskWait();
+
     public void RetryScratch() => options.ValueMemory?.Retry();
 
     public void DropState() => machine.Drop();

@@ -75,6 +75,7 @@ internal sealed class DiskReclaimer : IDisposable
     public async Task<bool> ForgetDeletedValuesAsync(CancellationToken cancellationToken)
     {
         DeletedValues? values = null;
+        var cold = new ColdReads();
         var stateEnds = CancellationToken.None;
         while (await _reads.NextSliceAsync(_machine.Turns.LongReads, cancellationToken: stateEnds))
         {
@@ -83,7 +84,7 @@ internal sealed class DiskReclaimer : IDisposable
             values ??= new DeletedValues(_machine.State);
             if (_replica.Snapshots.IsSaving)
                 await _replica.NextTurn.WaitAsync();
-            else if (!TryStep(values))
+            else if (!TryStep(values, cold) || !await _reads.Loads.TryLoadAsync(cold, client: null, stateEnds))
                 return values.Count > 0;
         }
 
@@ -99,9 +100,10 @@ internal sealed class DiskReclaimer : IDisposable
 
     public void Dispose() => _readersTimer?.Dispose();
 
-    private bool TryStep(DeletedValues values)
+    private bool TryStep(DeletedValues values, ColdReads cold)
     {
         using var slice = _machine.Turns.LongReads.BeginSlice();
+        using var scope = cold.Enter(_machine.State);
         try
         {
             var hasStepped = values.Step();

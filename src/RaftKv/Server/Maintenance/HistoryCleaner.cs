@@ -13,6 +13,7 @@ internal sealed class HistoryCleaner
     private readonly KvStateMachine _machine;
     private readonly DiskReclaimer _disk;
     private readonly BackgroundJob _cleaning;
+    private readonly ColdReads _cold = new();
 
     public HistoryCleaner(IReplicaLoop replica, KvStateMachine machine, DiskReclaimer disk)
     {
@@ -36,7 +37,14 @@ internal sealed class HistoryCleaner
         // The end of a long command, or of a restore, schedules the next slice.
         if (_replica.IsStopped || !_replica.State.IsConsistent)
             return;
-        _machine.DropCompacted();
+        if (_cold.IsWaiting)
+        {
+            _cleaning.Start(_ => _cold.LoadAsync(), then: Schedule);
+            return;
+        }
+
+        using (_cold.Enter(_machine.State))
+            _machine.DropCompacted();
         _disk.HistoryFreed();
     }
 }

@@ -5,8 +5,8 @@ using RaftKv.Storage;
 namespace RaftKv.Server;
 
 /// <summary>
-/// Moves values to the disk after another use of the memory has grown, and releases those of closed stores. It does a
-/// slice in each turn of the loop.
+/// Lets values leave after another use of the memory has grown, has them written, and releases those of closed stores.
+/// It does a slice in each turn of the loop.
 /// </summary>
 internal sealed class ValueEvictor(ValueMemory values, IReplicaLoop replica, TurnShare share, HeapMonitor heap)
     : IDisposable
@@ -15,6 +15,8 @@ internal sealed class ValueEvictor(ValueMemory values, IReplicaLoop replica, Tur
 
     // If other uses grow faster than the slices shrink the values, the next slice gets back to this total.
     private long _mostTotalBytes;
+
+    private long StayingBytes => values.Account.TotalBytes - values.Unwritten.LeavingBytes;
 
     /// <summary>Begins to evict for all stores of the node.</summary>
     public void Start()
@@ -30,7 +32,7 @@ internal sealed class ValueEvictor(ValueMemory values, IReplicaLoop replica, Tur
     {
         if (_eviction.IsRunning || !values.NeedsEvictor)
             return;
-        _mostTotalBytes = Math.Max(values.Account.TotalBytes, values.Account.Policy.WhileEvictingBytes);
+        _mostTotalBytes = Math.Max(StayingBytes, values.Account.Policy.WhileEvictingBytes);
         _eviction.Post(EvictSlice);
     }
 
@@ -38,8 +40,7 @@ internal sealed class ValueEvictor(ValueMemory values, IReplicaLoop replica, Tur
     public void Dispose()
     {
         heap.Measured -= Schedule;
-        values.Evictors.Remove(Schedule);
-        values.Evictors.LastOrDefault()?.Invoke();
+        values.RemoveEvictor(Schedule);
     }
 
     private void EvictSlice()
@@ -53,7 +54,9 @@ internal sealed class ValueEvictor(ValueMemory values, IReplicaLoop replica, Tur
         // This does not wait for the share: the reads that use it up may be those that need the memory.
         using var slice = share.BeginSlice();
         values.ContinueReleasing(values.Sizes.SliceWork);
-        values.Evict(values.Sizes.EvictedBytes + Math.Max(0, values.Account.TotalBytes - _mostTotalBytes));
+        values.Evict(values.Sizes.EvictedBytes + Math.Max(0, StayingBytes - _mostTotalBytes));
+        if (values.Unwritten.AreDue)
+            replica.Background.Run(_ => values.Unwritten.WriteNextAsync(), then: Schedule);
         Schedule();
     }
 }

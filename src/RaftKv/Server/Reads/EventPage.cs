@@ -19,6 +19,7 @@ internal sealed class EventPage(
         if (reader.Refusal is { } refusal)
             return new KvReply(refusal);
         using (machine.Turns.Watches.BeginSlice())
+        using (scope.Cold.Enter(machine.State))
             _bytes += reader.Read(_changes, settings.Limits.MaxScanBytes);
         if (!reader.IsWithinRevision)
             return _changes.Count > 0 ? ToReply() : null;

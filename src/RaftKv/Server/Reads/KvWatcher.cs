@@ -30,11 +30,12 @@ internal sealed class KvWatcher(
         while (true)
         {
             // A restore would hold the next slice up for long.
-            var isReady = gate.KeepsWaiters && await scope.NextSliceAsync(machine.Turns.Watches);
+            var isReady = gate.KeepsWaiters && await scope.TryLoadAsync(disconnected)
+                && await scope.NextSliceAsync(machine.Turns.Watches);
             if (disconnected.IsCancellationRequested)
                 return KvReader.Disconnected;
             if (!isReady || !gate.KeepsWaiters)
-                return SendElsewhere(page);
+                return SendElsewhere(page, scope.Cold.IsWaiting ? gate.GiveUpOnDisk() : gate.SendElsewhere());
             if (page.ReadSlice() is { } reply)
                 return reply;
             // A revision of several slices waits for the connection's other long replies, and holds nothing meanwhile.
@@ -60,9 +61,6 @@ internal sealed class KvWatcher(
     /// Refers a watch, with the revision up to which it has no changes. It goes on from there, because the next server
     /// may have compacted the earlier ones.
     /// </summary>
-    private KvReply SendElsewhere(EventPage page)
-    {
-        var referral = gate.SendElsewhere();
-        return referral with { Result = referral.Result with { Revision = page.QuietThrough } };
-    }
+    private static KvReply SendElsewhere(EventPage page, KvReply referral) =>
+        referral with { Result = referral.Result with { Revision = page.QuietThrough } };
 }

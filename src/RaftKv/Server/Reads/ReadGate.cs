@@ -16,13 +16,16 @@ namespace RaftKv.Server;
 /// </remarks>
 internal sealed class ReadGate(
     Replica<KvResult> replica, KvStateMachine machine, MemoryAccount memory, RefusalCounts refusals, Referral referral,
-    GroupId group)
+    GroupId group, LoadQueue loads)
 {
     // A paused read holds up to a page of memory, so only a few may exist. The others wait without their pages.
     private readonly LoopSemaphore _permits = new(machine.Sizes.PausedReads);
 
     // A transaction can pass over all keys many times, so transactions get only half of the permits.
     private readonly LoopSemaphore _transactionPermits = new((machine.Sizes.PausedReads + 1) / 2);
+
+    /// <summary>Holds the reads that wait for the disk.</summary>
+    public LoadQueue Loads => loads;
 
     /// <summary>The number of reads that have a permit for their later slices.</summary>
     public int LongReads => _permits.Taken;
@@ -31,7 +34,8 @@ internal sealed class ReadGate(
     public int WaitingForPermits => _permits.Waiting + _transactionPermits.Waiting;
 
     /// <summary>Whether so many reads wait that further ones are refused.</summary>
-    public bool IsOverloaded => machine.Turns.Reads.Waiting + WaitingForPermits >= machine.Sizes.WaitingReplies;
+    public bool IsOverloaded =>
+        machine.Turns.Reads.Waiting + WaitingForPermits + loads.Count >= machine.Sizes.WaitingReplies;
 
     /// <summary>
     /// Whether a Clerk may wait here for changes. Another server may know more than one that does not advance or has
@@ -75,6 +79,9 @@ internal sealed class ReadGate(
     public KvReply SendElsewhere() => replica is { IsStopped: false, Raft.ExpectsChanges: true }
         ? referral.To(replica.Raft.Leader)
         : referral.Elsewhere(group);
+
+    /// <summary>Sends the client to any other server, because a read has waited for the disk in vain.</summary>
+    public KvReply GiveUpOnDisk() => referral.Elsewhere(group);
 
     /// <summary>Refuses a read because the queues are full, and counts that.</summary>
     public KvReply RefuseOverload() =>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using RaftKv.KeyValue;
 using RaftKv.Rpc;
 using RaftKv.Scheduling;
@@ -19,6 +20,10 @@ internal sealed class ReadScope(
 
     /// <summary>The execution that the next slice resumes. It pins the history.</summary>
     public KvExecution? Paused { get; set; }
+
+    /// <summary>The cold bytes that the next slice needs.</summary>
+    [AllowNull]
+    public ColdReads Cold { get => field ??= new(); set; }
 
     /// <summary>The most memory that the changes of one revision may take in a reply.</summary>
     public long MostEventBytes => memory.ShareOf(MemoryUse.Events);
@@ -47,6 +52,11 @@ internal sealed class ReadScope(
         if (Paused is not null)
             BeginBacklog();
     }
+
+    /// <summary>Waits for the bytes that the last slice has missed, if any.</summary>
+    /// <inheritdoc cref="LoadQueue.TryLoadAsync" path="/returns"/>
+    public ValueTask<bool> TryLoadAsync(CancellationToken cancellationToken) =>
+        gate.Loads.TryLoadAsync(Cold, client, cancellationToken);
 
     /// <inheritdoc cref="ReadGate.NextSliceAsync"/>
     public ValueTask<bool> NextSliceAsync(TurnShare share, CancellationToken cancellationToken = default) =>
@@ -81,6 +91,7 @@ internal sealed class ReadScope(
     {
         Paused?.Slices.Release();
         Paused = null;
+        Cold = null;
         _backlog = null;
     }
 

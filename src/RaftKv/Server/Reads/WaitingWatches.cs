@@ -160,7 +160,9 @@ internal sealed class WaitingWatches
 
         for (var number = history.Existing(first); number < history.End && Count > 0; number = history.After(number))
         {
-            if (_machine.Turns.IsSliceOver || !TryWakeFor(history.Read(number)))
+            if (_machine.Turns.IsSliceOver
+                || !_machine.State.TryRead((history, number), static at => at.history.Read(at.number), out var change)
+                || !TryWakeFor(change))
                 return number;
         }
 

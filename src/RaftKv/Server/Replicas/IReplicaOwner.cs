@@ -21,6 +21,9 @@ internal interface IReplicaOwner
     /// <summary>Whether another thread uses the state, so no entry may be applied. A turn follows its end.</summary>
     bool IsWorkerBusy => false;
 
+    /// <summary>Begins what a paused command needs of the disk; <see langword="null"/>: nothing.</summary>
+    Task? BeginDiskWait() => null;
+
     /// <summary>Names the call of the user's code behind which reads wait; <see langword="null"/>: none.</summary>
     string? WhyReadsWait => null;
 

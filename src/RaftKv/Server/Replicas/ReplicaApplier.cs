@@ -11,6 +11,7 @@ internal sealed class ReplicaApplier<TResult>(
 {
     private readonly StateHashes _hashes = new(raft.Options.Sizes);
     private bool _waitsForBudget;
+    private bool _waitsForDisk;
     private bool _isSnapshotDue;
 
     /// <summary>The last entry that the state machine has applied, or that its snapshot contains.</summary>
@@ -34,7 +35,7 @@ internal sealed class ReplicaApplier<TResult>(
     /// <returns>Whether something was applied and the replica continues.</returns>
     public bool ApplyCommitted()
     {
-        if (replica.State.IsRestoring || Applied >= raft.CommitIndex)
+        if (replica.State.IsRestoring || _waitsForDisk || Applied >= raft.CommitIndex)
             return false;
         while (Applied < raft.CommitIndex && !replica.IsStopped)
         {
@@ -104,7 +105,12 @@ internal sealed class ReplicaApplier<TResult>(
         // The end of a batch asks for a turn itself.
         if (machine.RunsOffLoop)
             return;
-        if (Share is not { HasBudget: false })
+        if (replica.Owner.BeginDiskWait() is { } wait)
+        {
+            _waitsForDisk = true;
+            replica.Background.Run(_ => wait, then: OnDisk);
+        }
+        else if (Share is not { HasBudget: false })
         {
             inbox.ScheduleTurn();
         }
@@ -113,6 +119,12 @@ internal sealed class ReplicaApplier<TResult>(
             _waitsForBudget = true;
             Share.WhenBudget(OnBudget);
         }
+    }
+
+    private void OnDisk()
+    {
+        _waitsForDisk = false;
+        inbox.ScheduleTurn();
     }
 
     private void OnBudget()

@@ -6,7 +6,7 @@ namespace RaftKv.Server;
 
 /// <summary>Reads the stream of <see cref="IAsyncStateMachine{TResult}.CutAsync"/>, one piece ahead.</summary>
 [SuppressMessage("ApiDesign", "RS0030", Justification = "The stream is the user's, and is read off the loop.")]
-internal sealed class AsyncCut : ISnapshotCut
+internal sealed class AsyncCut : ISnapshotCut, IPausingCut
 {
     // The buffer grows, so that many small groups take little memory, and a large state takes few turns.
     private const int FirstPieceBytes = 4 * 1024;
@@ -28,6 +28,8 @@ internal sealed class AsyncCut : ISnapshotCut
     /// <summary>Queues the cut. It sees all commands that are queued now, and no later one.</summary>
     public static AsyncCut Begin<TResult>(IAsyncStateMachine<TResult> machine, MachineCalls calls) =>
         new(calls.EnqueueChangeAsync(async () => new CutStream(await machine.CutAsync(calls.Stopping))), calls);
+
+    bool IPausingCut.WriteAvailable(IBufferWriter<byte> writer) => WriteNext(writer);
 
     public bool WriteNext(IBufferWriter<byte> writer)
     {

@@ -87,6 +87,9 @@ internal sealed class ReplicaCondition
     /// <summary>When the condition needs a turn, even if nothing else happens.</summary>
     public long Deadline { get; private set; } = long.MaxValue;
 
+    /// <summary>For how long clients stay with a replica that fails: a hiccup, and the election after it.</summary>
+    public long Grace => Math.Max(Patience, _raft.Options.Hiccup.Ticks + (TimeoutsOfElection * Timeout));
+
     private long Timeout => _raft.Options.ElectionTimeout.Ticks;
 
     private long Patience => Raft.TimeoutsOfCondition * Timeout;
@@ -95,9 +98,6 @@ internal sealed class ReplicaCondition
     private bool LagShrinks => _leader.Lag < 0.9 * _lag.Peak;
 
     private bool RefusesCommands => _replica.Disk.IsLogFull || _replica.Owner.LackOfMemory is not null;
-
-    /// <summary>For how long clients stay with a replica that fails: a hiccup, and the election after it.</summary>
-    private long Grace => Math.Max(Patience, _raft.Options.Hiccup.Ticks + (TimeoutsOfElection * Timeout));
 
     /// <inheritdoc cref="ReadTest.NoteClient"/>
     public void NoteClient() => _test.NoteClient();

@@ -35,8 +35,20 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
         return true;
     }
 
-    /// <summary>Waits until an asynchronous machine has the next piece, so that the loop does not spin.</summary>
-    public Task WaitAsync() => (state as AsyncCut)?.WaitAsync() ?? Task.CompletedTask;
+    /// <summary>Waits until the machine has the next piece. On a running node, await it after each one.</summary>
+    public async Task WaitAsync()
+    {
+        try
+        {
+            if (state is IPausingCut pausing)
+                await pausing.WaitAsync();
+        }
+        catch (IOException failure)
+        {
+            StateMachineFault.Mark(failure);
+            throw;
+        }
+    }
 
     /// <summary>Whether the state machine writes nothing at all. Ask before the first piece.</summary>
     public async Task<bool> IsEmptyAsync()
@@ -60,7 +72,7 @@ internal sealed class ReplicaCut(Configuration configuration, ISnapshotCut state
 
         try
         {
-            return state.WriteNext(writer);
+            return state is IPausingCut pausing ? pausing.WriteAvailable(writer) : state.WriteNext(writer);
         }
         catch (IOException failure)
         {

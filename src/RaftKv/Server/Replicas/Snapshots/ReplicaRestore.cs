@@ -14,6 +14,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
 {
     private readonly MarkedRestore? _state = state is null ? null : new(state);
     private readonly AsyncRestore? _async = state as AsyncRestore;
+    private readonly IPausingRestore? _pausing = state as IPausingRestore;
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
     private int _read;
     private Configuration? _configuration;
@@ -62,7 +63,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
         _state?.BeginChanges();
     }
 
-    public Task WaitAsync() => _async?.WaitAsync() ?? Pause();
+    public Task WaitAsync() => _async?.WaitAsync() ?? WaitForScratchAsync();
 
     public void Complete()
     {
@@ -83,6 +84,22 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
         }
 
         return head.Configuration;
+    }
+
+    private async Task WaitForScratchAsync()
+    {
+        try
+        {
+            if (_pausing is not null)
+                await _pausing.WaitAsync();
+        }
+        catch (IOException failure)
+        {
+            StateMachineFault.Mark(failure);
+            throw;
+        }
+
+        await Pause();
     }
 
     private int Length()

@@ -170,6 +170,7 @@ internal sealed class ReplicaSnapshots<TResult>(
                 piece.ResetWrittenCount();
                 hasMore = cut.WriteNext(piece);
                 bytes += piece.WrittenCount;
+                await cut.WaitAsync();
             }
 
             var fileBytes = SnapshotHeader.FileBytesFor(bytes, persister.ChunkBytes);

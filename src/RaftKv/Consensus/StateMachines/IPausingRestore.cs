@@ -1,4 +1,4 @@
-namespace RaftKv.Storage;
+namespace RaftKv.Consensus;
 
 /// <summary>A restore that may have to wait between two chunks.</summary>
 internal interface IPausingRestore
