@@ -36,6 +36,9 @@ public interface IDiskFile : IDisposable
     /// <summary>The length in bytes, including writes that are not flushed yet.</summary>
     long Length { get; }
 
+    /// <summary>Opens a second way to the flushed bytes; <see langword="null"/> if this disk has none.</summary>
+    internal IDirectReader? OpenDirect() => null;
+
     /// <summary>
     /// Reads at <paramref name="offset"/> until <paramref name="destination"/> is full or the file ends.
     /// </summary>

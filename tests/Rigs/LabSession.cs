@@ -38,8 +38,9 @@ internal sealed class LabSession(LabCluster cluster)
     public static Func<KvServerOptions, KvServerOptions> WithMemory(long limitBytes, bool historyCounts = true)
     {
         var account = new MemoryAccount(limitBytes);
-        var values = new ValueMemory(
-            long.MaxValue, () => new SimScratchFile(new SimVolume(), new Decisions(1).Stream(Concern.Disk)))
+        var (volume, decisions) = (new SimVolume(), new Decisions(1).Stream(Concern.Disk));
+        var thread = new SimValuesThread(new Scheduler(new Trace()), loop: null, volume, decisions);
+        var values = new ValueMemory(long.MaxValue, () => new SimScratchFile(volume, decisions, thread))
         {
             Account = account,
         };

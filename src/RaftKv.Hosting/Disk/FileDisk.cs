@@ -30,8 +30,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     private readonly DiskThread _thread;
     private readonly DeletionPace _deletions;
 
-    // The log's flushes and the scratch files must not wait for each other.
-    private readonly Lazy<DiskThread> _scratchThread;
+    // The log's flushes must not wait for the values that move, nor these for them.
+    private readonly Lazy<DiskThread> _valuesThread;
     private int _scratchFiles;
     private bool _hasBegunStage;
 
@@ -64,7 +64,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
         _volumeOfLog = Volume.Of(_paths.Log).Kind;
         _deletions = new DeletionPace(loop.Timers);
         _thread = new DiskThread("disk " + directory, loop);
-        _scratchThread = new(() => new DiskThread("scratch " + directory, loop, hasQuickOperations: false));
+        _valuesThread = new(() => new DiskThread("values " + directory, loop, hasQuickOperations: false));
     }
 
     /// <summary>Whether the log has a directory of its own.</summary>
@@ -117,7 +117,10 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
             if (IsSegment(name))
                 _links.Restore(PathOf(name));
             var isNewSegment = IsSegment(name) && !File.Exists(PathOf(name));
-            file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles, volume);
+            file = new FileDiskFile(_thread, PathOf(name), IsSegment(name) ? BeginStage : null, _openFiles, volume)
+            {
+                ValuesThread = _valuesThread,
+            };
             if (isNewSegment && _hasBegunStage)
                 _links.Add(PathOf(name));
         });
@@ -198,7 +201,7 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     /// <summary>Returns a file that exists from its first write until it is closed.</summary>
     public IScratchFile CreateScratchFile() => new ScratchFile(
         PathOf($"{ScratchPrefix}{Interlocked.Increment(ref _scratchFiles)}{TemporaryFileSuffix}"), Freeing, _volume,
-        _scratchThread.Value);
+        _valuesThread.Value);
 
     /// <summary>Outdates all copies of a separate log and its data directory, because the node has started.</summary>
     public ValueTask BeginStageAsync() => _thread.RunAsync(BeginStage);
@@ -207,8 +210,8 @@ internal sealed class FileDisk : IDisk, ILossDetector, IDisposable
     public void Dispose()
     {
         _thread.Dispose();
-        if (_scratchThread.IsValueCreated)
-            _scratchThread.Value.Dispose();
+        if (_valuesThread.IsValueCreated)
+            _valuesThread.Value.Dispose();
         EndStage();
         _log.Dispose();
         _data.Dispose();

@@ -38,6 +38,11 @@ internal sealed class FileDiskFile : IDiskFile
     /// <inheritdoc/>
     public long Length { get; private set; }
 
+    /// <summary>The thread of the direct reads.</summary>
+    public required Lazy<DiskThread> ValuesThread { get; init; }
+
+    IDirectReader IDiskFile.OpenDirect() => new DirectReader(_file.Name, () => _handle, ValuesThread.Value);
+
     /// <inheritdoc/>
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
     {

@@ -7,10 +7,6 @@ namespace RaftKv.Hosting.Disk;
 /// A temporary file. It exists from its first write on. It is deleted when it is closed, and after a crash when the
 /// node starts again.
 /// </summary>
-/// <remarks>
-/// Its pages are often in the memory of the operating system, and then a read takes less time than a change of threads.
-/// Linux can refuse a read that would wait, so there the loop tries first.
-/// </remarks>
 /// <param name="path">The file.</param>
 /// <param name="freeing">Frees its space after the deletion.</param>
 /// <param name="volume">The kind of its file system.</param>
@@ -24,49 +20,22 @@ internal sealed class ScratchFile(
 
     private const long HoleBytes = 16 << 20;
 
-    /// <summary>
-    /// A refused read may still send a request to the device, and waits if a hanging one has no room for more. So the
-    /// loop stops trying after so many, until the thread has ended an operation.
-    /// </summary>
-    private const int MostRefusals = 16;
-
     private readonly Lock _writing = new();
     private readonly WriteBehind? _behind = UnixFile.CanWriteBack ? new(path, UnixFile.WriteBack) : null;
     private FileStream? _file;
     private long _length;
-    private volatile int _refusals;
 
     private SafeFileHandle Handle =>
         (_file ??= PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose)).SafeFileHandle;
 
+    private DirectReader Reader => field ??= new(path, () => Handle, thread);
+
     /// <inheritdoc/>
-    public void Read(long offset, Span<byte> destination)
-    {
-        while (!destination.IsEmpty)
-        {
-            var read = RandomAccess.Read(Handle, destination, offset);
-            if (read == 0)
-                throw new EndOfStreamException($"{path} ends at {offset}, but more was written.");
-            offset += read;
-            destination = destination[read..];
-        }
-    }
+    public void Read(long offset, Span<byte> destination) => Reader.Read(offset, destination);
 
-    bool IScratchFile.TryRead(long offset, Span<byte> destination)
-    {
-        if (_refusals >= MostRefusals)
-            return false;
-        if (UnixFile.TryReadCached(Handle, offset, destination))
-            return true;
-        _refusals++;
-        return false;
-    }
+    bool IScratchFile.TryRead(long offset, Span<byte> destination) => Reader.TryRead(offset, destination);
 
-    ValueTask IScratchFile.RunAsync(Action operations) => thread!.RunAsync(() =>
-    {
-        operations();
-        _refusals = 0;
-    });
+    ValueTask IScratchFile.RunAsync(Action operations) => Reader.RunAsync(operations);
 
     /// <inheritdoc/>
     public void Write(long offset, ReadOnlySpan<byte> data)

@@ -11,8 +11,8 @@ internal sealed class DiskFaults
     /// <summary>The time that each flush of a file takes beside its <see cref="MeanLatency"/>.</summary>
     public TimeSpan LeastFlushTime { get; set; }
 
-    /// <summary>The further time of each access to a scratch file. While there is one, nothing is cached.</summary>
-    public TimeSpan ScratchLatency { get; set; }
+    /// <summary>The further time of each access to moved values. While there is one, nothing is cached.</summary>
+    public TimeSpan ValuesLatency { get; set; }
 
     /// <summary>The disk hangs until this virtual time, in ticks of 100 ns.</summary>
     public long HangsUntilTicks { get; set; }
@@ -61,6 +61,9 @@ internal sealed class DiskFaults
     /// <summary>Called when the process has created, renamed or deleted a file. It gets that in words.</summary>
     public Action<string>? NameChanged { get; set; }
 
+    /// <summary>Called with a verb when a call blocks its thread until the disk has answered.</summary>
+    public Action<string>? Blocked { get; set; }
+
     /// <summary>Called when the disk has reported an error to the process.</summary>
     public Action? Reported { get; set; }
 
@@ -85,7 +88,7 @@ internal sealed class DiskFaults
     {
         CapacityBytes = long.MaxValue;
         HangsUntilTicks = FlushesHangUntilTicks = 0;
-        ScratchLatency = TimeSpan.Zero;
+        ValuesLatency = TimeSpan.Zero;
         NextWriteFails = NextReadFails = NextFlushFails = NextNameOperationFails = IsReadOnly = false;
         HeldFiles.Clear();
     }

@@ -16,12 +16,15 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     private readonly Queue<Operation> _queue = [];
     private readonly Stack<DiskCompletion> _completions = [];
     private readonly List<SimFile> _open = [];
+    private SimValuesThread? _valuesThread;
     private Operation _running;
     private bool _isBusy;
     private bool _isStopped;
 
-    /// <summary>Whether this runs the operations of scratch files, beside those of the other files.</summary>
-    public bool IsOfScratch { get; init; }
+    /// <summary>Whether this is the queue of a <see cref="SimValuesThread"/>.</summary>
+    public bool MovesValues { get; init; }
+
+    public SimValuesThread ValuesThread => _valuesThread ??= new(scheduler, loop, volume, decisions);
 
     /// <summary>The handles that the process has opened and not disposed, also those of deleted files.</summary>
     public int OpenFiles => _open.Count;
@@ -58,6 +61,7 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     {
         _isStopped = true;
         _queue.Clear();
+        _valuesThread?.Stop();
     }
 
     /// <summary>Completes the running operation and starts the next ones.</summary>
@@ -196,8 +200,8 @@ internal sealed class SimDisk(Scheduler scheduler, SimLoop? loop, SimVolume volu
     private TimeSpan Latency(bool isFlush)
     {
         var latency = decisions.Exponential("disk latency", volume.Faults.MeanLatency);
-        if (IsOfScratch)
-            latency += volume.Faults.ScratchLatency;
+        if (MovesValues)
+            latency += volume.Faults.ValuesLatency;
         if (isFlush)
             latency += volume.Faults.LeastFlushTime;
         var until = Math.Max(volume.Faults.HangsUntilTicks, isFlush ? volume.Faults.FlushesHangUntilTicks : 0);

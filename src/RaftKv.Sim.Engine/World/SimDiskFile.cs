@@ -14,18 +14,11 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
     public async ValueTask<int> ReadAsync(long offset, Memory<byte> destination)
     {
         var bytes = 0;
-        await disk.WaitFor(() =>
-        {
-            if (volume.Faults.NextReadFails)
-            {
-                volume.Faults.NextReadFails = false;
-                throw Error("the disk could not read");
-            }
-
-            bytes = file.Read(offset, destination.Span);
-        });
+        await disk.WaitFor(() => bytes = Read(offset, destination.Span));
         return bytes;
     }
+
+    IDirectReader IDiskFile.OpenDirect() => new Direct(this, disk.ValuesThread, volume.Faults);
 
     public void Write(long offset, ReadOnlyMemory<byte> data)
     {
@@ -53,6 +46,14 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
         if (!_isDisposed)
             disk.Close(file);
         _isDisposed = true;
+    }
+
+    private int Read(long offset, Span<byte> destination)
+    {
+        if (!volume.Faults.NextReadFails)
+            return file.Read(offset, destination);
+        volume.Faults.NextReadFails = false;
+        throw Error("the disk could not read");
     }
 
     private IOException Error(string what, bool isDiskFull = false) =>
@@ -109,5 +110,39 @@ internal sealed class SimDiskFile(SimDisk disk, SimVolume volume, SimFile file) 
 
         if (failure is not null)
             throw failure;
+    }
+
+    private sealed class Direct(SimDiskFile file, SimValuesThread thread, DiskFaults faults) : IDirectReader
+    {
+        public void Read(long offset, Span<byte> destination)
+        {
+            thread.NoteCall("reads");
+            ReadCached(offset, destination);
+        }
+
+        public bool TryRead(long offset, Span<byte> destination)
+        {
+            if (!thread.IsCached())
+                return false;
+            ReadCached(offset, destination);
+            return true;
+        }
+
+        public ValueTask RunAsync(Action operations) => thread.RunAsync(operations);
+
+        private void ReadCached(long offset, Span<byte> destination)
+        {
+            ObjectDisposedException.ThrowIf(file._isDisposed, file);
+            try
+            {
+                if (file.Read(offset, destination) < destination.Length)
+                    throw file.Error("the file ends early");
+            }
+            catch (IOException failure)
+            {
+                faults.Report(failure);
+                throw;
+            }
+        }
     }
 }

@@ -6,7 +6,7 @@ namespace RaftKv.Sim.World;
 /// A scratch file on a simulated disk. A crash deletes it. It has the faults of the disk, and a failing read may also
 /// return wrong bytes.
 /// </summary>
-internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions, SimDisk thread) : IScratchFile
+internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions, SimValuesThread thread) : IScratchFile
 {
     /// <summary>Stands for the file in its errors.</summary>
     public const string Name = "the scratch file";
@@ -15,32 +15,24 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions, Sim
 
     public void Read(long offset, Span<byte> destination)
     {
-        ObjectDisposedException.ThrowIf(_content is null, this);
-        _content.AsSpan((int)offset, destination.Length).CopyTo(destination);
-        if (!volume.Faults.NextReadFails)
-            return;
-        volume.Faults.NextReadFails = false;
-        if (decisions.Choose("failing read", 2) == 0)
-            throw Failure("cannot be read");
-        volume.Faults.Reported?.Invoke();
-        destination[decisions.Choose("wrong byte", destination.Length)] ^= 1;
-        volume.Faults.HasReturnedWrongBytes = true;
+        thread.NoteCall("reads");
+        ReadCached(offset, destination);
     }
 
-    /// <summary>One read in four misses the cache of the operating system.</summary>
     bool IScratchFile.TryRead(long offset, Span<byte> destination)
     {
-        if (volume.Faults.ScratchLatency > TimeSpan.Zero || decisions.Choose("uncached read", 4) == 1)
+        if (!thread.IsCached())
             return false;
-        Read(offset, destination);
+        ReadCached(offset, destination);
         return true;
     }
 
-    ValueTask IScratchFile.RunAsync(Action operations) => thread.WaitFor(operations);
+    ValueTask IScratchFile.RunAsync(Action operations) => thread.RunAsync(operations);
 
     public void Write(long offset, ReadOnlySpan<byte> data)
     {
         ObjectDisposedException.ThrowIf(_content is null, this);
+        thread.NoteCall("writes");
         var growth = offset + data.Length - _content.Length;
         if (volume.Faults.IsReadOnly)
             throw Failure("is read-only");
@@ -60,6 +52,7 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions, Sim
     public void Discard(long offset, long length)
     {
         ObjectDisposedException.ThrowIf(_content is null, this);
+        thread.NoteCall("shrinks");
         if (offset < _content.Length)
             _content.AsSpan((int)offset, (int)Math.Min(length, _content.Length - offset)).Clear();
     }
@@ -68,6 +61,20 @@ internal sealed class SimScratchFile(SimVolume volume, IDecisions decisions, Sim
 
     /// <inheritdoc/>
     public override string ToString() => Name;
+
+    private void ReadCached(long offset, Span<byte> destination)
+    {
+        ObjectDisposedException.ThrowIf(_content is null, this);
+        _content.AsSpan((int)offset, destination.Length).CopyTo(destination);
+        if (!volume.Faults.NextReadFails)
+            return;
+        volume.Faults.NextReadFails = false;
+        if (decisions.Choose("failing read", 2) == 0)
+            throw Failure("cannot be read");
+        volume.Faults.Reported?.Invoke();
+        destination[decisions.Choose("wrong byte", destination.Length)] ^= 1;
+        volume.Faults.HasReturnedWrongBytes = true;
+    }
 
     private IOException Failure(string what, bool isDiskFull = false)
     {

@@ -7,7 +7,6 @@ namespace RaftKv.Sim.World;
 internal sealed class SimStorage(Scheduler scheduler, IDecisions decisions) : IStorageDevice
 {
     private SimDisk? _inUse;
-    private SimDisk? _ofScratch;
 
     /// <summary>The files, which survive crashes.</summary>
     public SimVolume Volume { get; } = new();
@@ -17,22 +16,17 @@ internal sealed class SimStorage(Scheduler scheduler, IDecisions decisions) : IS
     /// <inheritdoc cref="SimDisk.OpenFiles"/>
     public int OpenFiles => _inUse?.OpenFiles ?? 0;
 
-    public IDisk Attach(SimLoop loop)
-    {
-        _ofScratch = new SimDisk(scheduler, loop, Volume, decisions) { IsOfScratch = true };
-        return _inUse = new SimDisk(scheduler, loop, Volume, decisions);
-    }
+    public IDisk Attach(SimLoop loop) => _inUse = new SimDisk(scheduler, loop, Volume, decisions);
 
     /// <inheritdoc cref="SimDisk.MeasureAsync"/>
     public ValueTask<long> MeasureAsync(Func<long> measure) => _inUse!.MeasureAsync(measure);
 
     /// <summary>Creates a file that a crash deletes.</summary>
-    public IScratchFile CreateScratchFile() => new SimScratchFile(Volume, decisions, _ofScratch!);
+    public IScratchFile CreateScratchFile() => new SimScratchFile(Volume, decisions, _inUse!.ValuesThread);
 
     public void Crash(bool isPowerLoss)
     {
         _inUse?.Stop();
-        _ofScratch?.Stop();
         Volume.Faults.HasReturnedWrongBytes = false;
         if (isPowerLoss)
             Volume.LosePower(decisions);

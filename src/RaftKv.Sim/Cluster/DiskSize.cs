@@ -85,6 +85,8 @@ internal sealed class DiskSize(Machine machine)
 
         public long Length => file.Length;
 
+        IDirectReader? IDiskFile.OpenDirect() => file.OpenDirect();
+
         public ValueTask<int> ReadAsync(long offset, Memory<byte> destination) => file.ReadAsync(offset, destination);
 
         public void Write(long offset, ReadOnlyMemory<byte> data)

@@ -39,6 +39,7 @@ internal sealed class Machine
             if (_service is not null)
                 Exits.RequireExit();
         };
+        Host.DiskFaults.Blocked += verb => BlockingCheck.Judge(world, this, verb);
         world.Log?.Logged += line =>
         {
             if (world.Scheduler.Current?.Index != Host.Index || _service is null)

@@ -320,8 +320,11 @@ internal sealed class SimCluster
     /// <summary>Gives each server room for another number of bytes, so that their values in memory differ.</summary>
     private ValueMemory? MemoryOf(Machine machine)
     {
-        if ((_configuration.Storage.ValuesOnDisk >> machine.Id & 1) == 0)
+        if (_configuration.Storage.ValuesOnDisk == 0)
             return null;
+        // As in most real nodes, the memory is ample. A start then leaves the values in its snapshot for a while.
+        if ((_configuration.Storage.ValuesOnDisk >> machine.Id & 1) == 0)
+            return new ValueMemory(long.MaxValue, CreateScratchFile, smallestBytes: 1) { Sizes = _configuration.Sizes };
         if (_configuration.Storage.MemoryPressureEvery == TimeSpan.Zero)
             return new ValueMemory(30 * machine.Id, CreateScratchFile, smallestBytes: 1);
         return new ValueMemory(long.MaxValue, CreateScratchFile, smallestBytes: 1)
@@ -334,7 +337,7 @@ internal sealed class SimCluster
         IScratchFile CreateScratchFile()
         {
             Situations.Reach(Situation.ValuesOnDisk);
-            return new CheckedScratchFile(_world, machine);
+            return machine.Disk.CreateScratchFile();
         }
     }
 }

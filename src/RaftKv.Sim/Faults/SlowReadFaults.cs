@@ -27,7 +27,7 @@ internal sealed class SlowReadFaults(SimWorld world, SimCluster cluster, SeedCon
             null, TraceKind.Fault, _victim.Index, length.Ticks,
             $"{_victim}: each read of its disk takes {Seconds.Duration(readTime)}, for {Seconds.Duration(length)}");
         var disk = _victim.DiskFaults;
-        disk.ScratchLatency = readTime;
-        Later(length, () => (_victim, disk.ScratchLatency) = (null, TimeSpan.Zero));
+        disk.ValuesLatency = readTime;
+        Later(length, () => (_victim, disk.ValuesLatency) = (null, TimeSpan.Zero));
     }
 }

@@ -172,6 +172,9 @@ internal sealed class Persister(NodeStorage node, GroupLog log, OpenDisk disk, S
     public ValueTask<SnapshotChunk> ReadSnapshotAsync(SnapshotId id, long offset, NodeId reader = default) =>
         node.Watch(() => snapshots.ReadAsync(reader, id, offset));
 
+    /// <inheritdoc cref="SnapshotStore.ChainOf"/>
+    public SnapshotChain ChainOf(SnapshotId id) => snapshots.ChainOf(id);
+
     /// <summary>Verifies a durable snapshot and passes its content to a state machine in pieces.</summary>
     /// <exception cref="InvalidDataException">The state machine cannot read the content.</exception>
     public ValueTask RestoreSnapshotAsync(SnapshotId id, ISnapshotRestore restore) =>

@@ -83,7 +83,7 @@ internal sealed class SpaceLog
     private static IReadOnlyList<KvEvent> LastChangesOf(KvStateMachine machine)
     {
         var before = machine.Turns.Total;
-        var result = CheckedScratchFile.Inspect(() => machine.ReadEvents(new KvScan(), machine.Revision));
+        var result = BlockingCheck.Inspect(() => machine.ReadEvents(new KvScan(), machine.Revision));
         machine.Turns.Add(before - machine.Turns.Total);
         return result.Events!.Changes;
     }

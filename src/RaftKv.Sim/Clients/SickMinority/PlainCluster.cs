@@ -190,11 +190,11 @@ internal sealed class PlainCluster : IEtcdPorts
     {
         return new(IsMemoryShort ? ShortMemoryBytes : long.MaxValue, CreateScratchFile, smallestBytes: 1);
 
-        CheckedScratchFile CreateScratchFile()
+        IScratchFile CreateScratchFile()
         {
             if (!IsMemoryShort)
-                _world.Fail(AvailabilityCheck.Property, $"{machine.Address} moves values, although its memory is ample");
-            return new CheckedScratchFile(_world, machine);
+                _world.Fail(AvailabilityCheck.Property, $"{machine.Address} moves values out of ample memory");
+            return machine.Disk.CreateScratchFile();
         }
     }
 

@@ -301,12 +301,16 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
 
         if (entry is null)
             Store.Add(entry = new KvEntry(key));
-        entry.Put(value);
+        Restore(entry, value);
         Leases.Move(entry, entry.Lease, state.Lease);
         entry.SetMetadata(state);
         entry.LastRecord = lastRecord;
         Include(entry);
     }
+
+    /// <summary>Gives an entry a value that no command has brought. Without history, no reader could wait.</summary>
+    public void Restore(KvEntry entry, ReadOnlySpan<byte> value) =>
+        entry.Put(value, command: default, HasHistory ? space : null);
 
     /// <summary>Ends the history before a revision.</summary>
     public void Compact(long revision)

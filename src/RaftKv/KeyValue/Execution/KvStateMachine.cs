@@ -197,7 +197,8 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
         : null;
 
     /// <summary>Whether a reader of a key's value must wait for the disk.</summary>
-    internal bool IsCold(KvKey key) => _state.Scratch is { Bytes: > 0 } && _state.Store.Find(key) is { IsCold: true };
+    internal bool IsCold(KvKey key) =>
+        _state.Scratch is { HasColdBytes: true } && _state.Store.Find(key) is { IsCold: true };
 
     private bool TryApply(LogIndex index, ReadOnlyMemory<byte> command, ColdReads? cold, out KvResult result)
     {

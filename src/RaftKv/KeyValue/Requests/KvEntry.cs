@@ -164,14 +164,14 @@ internal sealed class KvEntry
         (CreateRevision, ModRevision, Version, Lease) =
             (item.CreateRevision, item.ModRevision, item.Version, item.Lease);
 
-    /// <summary>Replaces the value. It is copied, unless it can stay in its command.</summary>
+    /// <summary>Replaces the value. It is copied, unless it can stay in its command or in its snapshot.</summary>
     /// <param name="value">The new value.</param>
     /// <param name="command">The command in the log that may contain the value.</param>
     /// <param name="space">Where the value may move; <see langword="null"/>: nowhere.</param>
     public void Put(ReadOnlySpan<byte> value, ReadOnlyMemory<byte> command = default, ScratchSpace? space = null)
     {
         Drop();
-        if (MayMove && MovableBytes.TryShare(space, command, value) is { } shared)
+        if (MayMove && (space?.Saved?.TryLeave(value) ?? MovableBytes.TryShare(space, command, value)) is { } shared)
         {
             SetSeparate(shared, value.Length, HashOfBlocks(value, from: 0));
         }

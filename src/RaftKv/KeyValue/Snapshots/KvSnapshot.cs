@@ -236,7 +236,7 @@ internal static class KvSnapshot
             throw reader.Malformed("key", "is out of order");
         var entry = new KvEntry(previousKey = key);
         state.Store.Add(entry);
-        entry.Put(block[reader.Bytes("value")]);
+        state.Restore(entry, block[reader.Bytes("value")]);
         if (state.HasHistory)
         {
             var item = ReadMetadata(ref reader, state, default);

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using RaftKv.Consensus;
+using RaftKv.Platform;
 
 namespace RaftKv.KeyValue;
 
@@ -9,17 +10,33 @@ namespace RaftKv.KeyValue;
 /// <param name="reservedBytes">The memory that the account holds for the new state already.</param>
 /// <param name="replace">Gets the complete state.</param>
 internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, Action<KvState> replace)
-    : ISnapshotRestore, IPausingRestore
+    : ISnapshotRestore, IPausingRestore, ILazyRestore
 {
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly KvSnapshotReader _reader = new(options);
     private readonly ColdReads _cold = new();
+
+    // The offset in the present file, less the accepted bytes.
+    private long _shift;
 
     /// <summary>The bytes of the complete blocks so far.</summary>
     public long AcceptedBytes { get; private set; }
 
     /// <summary>Whether the state keeps history. The first block says it.</summary>
     public bool HasHistory => _reader.State.HasHistory;
+
+    private SavedValues? Saved => _reader.State.Scratch?.Saved;
+
+    public bool TryBeLazy(long bytes) => _reader.State.Scratch is { } space && SavedValues.TryBegin(space, bytes);
+
+    public void BeginFile(IDirectReader file, long offset, IDisposable loan)
+    {
+        _shift = offset - AcceptedBytes;
+        if (Saved is { } saved)
+            saved.BeginFile(file, loan);
+        else
+            loan.Dispose();
+    }
 
     /// <summary>Frees the memory and the scratch file of a restore that will not be completed.</summary>
     public void Abandon() => _reader.State.Close();
@@ -50,7 +67,9 @@ internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, A
             Take(ref bytes, sizeof(int) + (long)length);
             if (_block.WrittenCount < sizeof(int) + (long)length)
                 continue;
+            Saved?.Block = (_block.WrittenMemory, _shift + AcceptedBytes);
             _reader.ReadBlock(_block.WrittenSpan[sizeof(int)..]);
+            Saved?.Block = default;
             AcceptedBytes += _block.WrittenCount;
             _block.ResetWrittenCount();
             if (!_reader.State.IsClosed)

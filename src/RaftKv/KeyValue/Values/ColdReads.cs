@@ -3,7 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace RaftKv.KeyValue;
 
 /// <summary>
-/// Lets one reader of a store wait for the scratch file without blocking the loop. Each of its steps is an attempt. One
+/// Lets one reader of a store wait for cold bytes without blocking the loop. Each of its steps is an attempt. One
 /// that misses bytes is given up and ends the slice. The reader then awaits <see cref="LoadAsync"/>, and repeats it.
 /// </summary>
 /// <remarks>
@@ -25,7 +25,7 @@ internal sealed class ColdReads
 
     /// <summary>Makes this the reader of a state, until the result is disposed. Do not await meanwhile.</summary>
     public Scope Enter(KvState state) =>
-        state is { HasHistory: true, Scratch: { Bytes: > 0, Memory.IsOffLoop: true } space }
+        state is { HasHistory: true, Scratch: { HasColdBytes: true, Memory.IsOffLoop: true } space }
             ? new(this, space)
             : default;
 

@@ -4,7 +4,7 @@ using System.Runtime.InteropServices;
 
 namespace RaftKv.KeyValue;
 
-/// <summary>A value or a block of history that is in memory or in a scratch file. Its bytes never change.</summary>
+/// <summary>A value or a block of history that is in memory or in a file. Its bytes never change.</summary>
 internal sealed class MovableBytes
 {
     /// <summary>The memory of this object while its bytes are on the disk, less that of an entry's buffer.</summary>
@@ -52,6 +52,9 @@ internal sealed class MovableBytes
         }
     }
 
+    private MovableBytes(ScratchSpace space, int extent, ReadOnlySpan<byte> bytes) =>
+        (_space, _extent, _length, _checksum) = (space, extent, bytes.Length, XxHash3.HashToUInt64(bytes));
+
     public int Length => _length;
 
     /// <summary>The memory of the bytes, which must not be cold.</summary>
@@ -61,6 +64,9 @@ internal sealed class MovableBytes
 
     /// <summary>Whether a reader must wait for the disk.</summary>
     public bool IsCold => _bytes is null;
+
+    /// <summary>Whether the bytes are among the <see cref="SavedValues"/>.</summary>
+    public bool IsSaved => _extent < 0;
 
     /// <summary>Whether the bytes count as memory, and must be written before they can leave it.</summary>
     private bool IsUnwritten => _node is not null && _extent is null && !_space.IsClosed && !_space.Memory.Discards;
@@ -79,6 +85,10 @@ internal sealed class MovableBytes
             ? new MovableBytes(space, array, (ushort)start, value.Length, evictsOthers: true)
             : null;
     }
+
+    /// <summary>Creates the bytes with a number among the <see cref="SavedValues"/>.</summary>
+    public static MovableBytes Saved(ScratchSpace space, int number, ReadOnlySpan<byte> bytes) =>
+        new(space, ~number, bytes);
 
     /// <summary>Writes values of one store off the loop, and frees their memory. They stay readable meanwhile.</summary>
     /// <exception cref="IOException">The disk has failed or is full. The remaining values stay.</exception>
@@ -144,10 +154,19 @@ internal sealed class MovableBytes
         if (_space.IsClosed || _extent is not { } extent)
             return null;
         var bytes = await _space.ReadAsync(extent, _length);
-        Verify(bytes);
+        Verify(bytes, extent);
         if (isKept && _extent is not null && !_space.IsClosed)
             Keep(bytes);
         return bytes;
+    }
+
+    /// <summary>Takes the bytes that were read from the snapshot, unless they have left it meanwhile.</summary>
+    public void LeaveSnapshot(byte[] bytes)
+    {
+        if (_extent is not { } extent || !IsSaved || _space.IsClosed)
+            return;
+        Verify(bytes, extent);
+        Enter(bytes);
     }
 
     /// <summary>Returns the bytes to somebody who will change them. This object has none any more.</summary>
@@ -216,6 +235,9 @@ internal sealed class MovableBytes
 
     private void Enter(byte[] bytes, bool leavesFirst = false)
     {
+        // The snapshot will not stay.
+        if (IsSaved)
+            _extent = null;
         _bytes = bytes;
         _node = new LinkedListNode<MovableBytes>(this);
         _space.Memory.Add(_node, bytes.Length, leavesFirst);
@@ -274,12 +296,12 @@ internal sealed class MovableBytes
             _space.Read(_extent!.Value, bytes);
         else if (!_space.TryRead(_extent!.Value, bytes))
             reader.Miss(this, isKept);
-        Verify(bytes);
+        Verify(bytes, _extent.Value);
     }
 
-    private void Verify(ReadOnlySpan<byte> bytes)
+    private void Verify(ReadOnlySpan<byte> bytes, int extent)
     {
         if (XxHash3.HashToUInt64(bytes) != _checksum)
-            throw new IOException($"{_space}: the disk returned other bytes than were written.");
+            throw new IOException($"{_space.NameOf(extent)}: the disk returned other bytes than were written.");
     }
 }

@@ -1,4 +1,5 @@
 using System.Numerics;
+using RaftKv.Platform;
 using RaftKv.Scheduling;
 
 namespace RaftKv.KeyValue;
@@ -9,7 +10,7 @@ namespace RaftKv.KeyValue;
 /// </summary>
 /// <param name="memory">The memory of the node's values.</param>
 /// <param name="largestOrder">The file grows by 128 MiB by default, which take no space until written.</param>
-internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
+internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17) : IDirectReader
 {
     private const int UnitBits = 10;
 
@@ -30,6 +31,12 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
 
     /// <summary>The reader whose slice is running; <see langword="null"/>: a read of the file blocks.</summary>
     public ColdReads? Reader { get; set; }
+
+    /// <summary>Has the bytes of negative extents, each under its complement.</summary>
+    public SavedValues? Saved { get; set; }
+
+    /// <summary>Whether any bytes may be on the disk only.</summary>
+    public bool HasColdBytes => Bytes > 0 || Saved is not null;
 
     /// <summary>Whether nobody needs the data any more.</summary>
     public bool IsClosed { get; private set; }
@@ -84,26 +91,31 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     public void Read(int extent, Span<byte> destination)
     {
         CountRead(destination.Length);
-        File.Read((long)extent << UnitBits, destination);
+        var (file, offset) = Find(extent);
+        file.Read(offset, destination);
     }
 
     /// <inheritdoc cref="IScratchFile.TryRead"/>
     public bool TryRead(int extent, Span<byte> destination)
     {
         CountRead(destination.Length);
-        return File.TryRead((long)extent << UnitBits, destination);
+        var (file, offset) = Find(extent);
+        return file.TryRead(offset, destination);
     }
 
     /// <summary>Reads an extent off the loop. It may be freed meanwhile, because later writes wait.</summary>
     public async Task<byte[]> ReadAsync(int extent, int length)
     {
         byte[] bytes = [];
-        await RunAsync(() => File.Read((long)extent << UnitBits, bytes = new byte[length]));
+        var (file, offset) = Find(extent);
+        await file.RunAsync(() => file.Read(offset, bytes = new byte[length]));
         return bytes;
     }
 
     public void Free(int extent, int length)
     {
+        if (extent < 0)
+            return;
         Bytes -= length;
         var order = OrderOf(length);
         for (; order < largestOrder && _free[order].Remove(extent ^ (1 << order)); order++)
@@ -129,13 +141,21 @@ internal sealed class ScratchSpace(ValueMemory memory, int largestOrder = 17)
     {
         IsClosed = true;
         memory.ReleaseClosed();
+        Saved?.Dispose();
         _file?.Dispose();
     }
 
-    /// <inheritdoc/>
-    public override string ToString() => $"{_file}";
+    /// <summary>Names the file that has an extent.</summary>
+    public string NameOf(int extent) => extent < 0 ? $"{Saved?.Find(~extent).File}" : $"{_file}";
+
+    void IDirectReader.Read(long offset, Span<byte> destination) => File.Read(offset, destination);
+
+    bool IDirectReader.TryRead(long offset, Span<byte> destination) => File.TryRead(offset, destination);
 
     private static int OrderOf(int length) => BitOperations.Log2((uint)(length - 1) >> UnitBits << 1 | 1);
+
+    private (IDirectReader File, long Offset) Find(int extent) =>
+        extent < 0 ? Saved!.Find(~extent) : (this, (long)extent << UnitBits);
 
     private void CountRead(int length)
     {

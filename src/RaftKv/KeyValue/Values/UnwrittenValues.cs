@@ -8,8 +8,6 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class UnwrittenValues(ValueMemory memory)
 {
-    private const int ValuesInBatch = 128;
-
     /// <summary>Commands wait while the queue has more than so many batches.</summary>
     private const int MostBatches = 16;
 
@@ -31,9 +29,7 @@ internal sealed class UnwrittenValues(ValueMemory memory)
     /// <summary>Whether <see cref="WriteNextAsync"/> has something to do.</summary>
     public bool AreDue => _failure is not null || (_queue.Count > 0 && !IsDiskFull && !_isWriting);
 
-    private long BatchBytes => 8L * memory.Sizes.EvictedBytes;
-
-    private long MostBytes => Math.Min(memory.Account.Policy.UnwrittenValueBytes, MostBatches * BatchBytes);
+    private long MostBytes => Math.Min(memory.Account.Policy.UnwrittenValueBytes, MostBatches * memory.BatchBytes);
 
     /// <summary>Waits until <see cref="IsCongested"/> has ended. It may begin again at once.</summary>
     public Task WaitAsync() => IsCongested
@@ -98,8 +94,8 @@ internal sealed class UnwrittenValues(ValueMemory memory)
     private List<MovableBytes> NextBatch()
     {
         var batch = new List<MovableBytes>();
-        var room = BatchBytes;
-        for (var next = _queue.First; next is not null && room > 0 && batch.Count < ValuesInBatch; next = next.Next)
+        var room = memory.BatchBytes;
+        for (var next = _queue.First; next is not null && room > 0; next = next.Next)
         {
             batch.Add(next.Value);
             room -= next.Value.Length;

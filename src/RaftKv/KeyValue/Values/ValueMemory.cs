@@ -45,6 +45,12 @@ public sealed class ValueMemory(
 
     internal Sizes Sizes { get; init; } = Sizes.Default;
 
+    /// <summary>The bytes after which a batch of reads or writes ends.</summary>
+    internal long BatchBytes => 8L * Sizes.EvictedBytes;
+
+    /// <summary>The length of the files from which <see cref="SavedValues"/> are still coming.</summary>
+    internal long PromisedBytes { get; set; }
+
     /// <summary>The account of the node. Values move to the disk earlier if other uses need the memory.</summary>
     internal MemoryAccount Account { get; init; } = new();
 
@@ -85,7 +91,7 @@ public sealed class ValueMemory(
     internal IScratchFile CreateFile() => createFile();
 
     /// <summary>Whether further bytes fit without an eviction.</summary>
-    internal bool HasSpaceFor(int bytes) => StayingBytes + bytes <= CapacityBytes;
+    internal bool HasSpaceFor(long bytes) => StayingBytes + bytes <= CapacityBytes;
 
     /// <summary>Counts bytes that are in memory now. Others may have to move, or even these.</summary>
     internal void Add(LinkedListNode<MovableBytes> added, int bytes, bool leavesFirst)

@@ -98,6 +98,18 @@ internal sealed class DiskReclaimer : IDisposable
         StartIfDue();
     }
 
+    /// <summary>Copies the values that the start has left in its snapshot, which may be obsolete by then.</summary>
+    public void LoadSavedValues()
+    {
+        if (_machine.State.Scratch?.Saved is not { } saved)
+            return;
+        _replica.Background.Run(async _ =>
+        {
+            await saved.LoadAllAsync();
+            await _replica.Storage.MaintainAsync();
+        });
+    }
+
     public void Dispose() => _readersTimer?.Dispose();
 
     private bool TryStep(DeletedValues values, ColdReads cold)

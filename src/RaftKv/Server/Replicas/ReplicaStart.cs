@@ -23,6 +23,7 @@ internal static class ReplicaStart
             if (state.Snapshot != SnapshotId.None)
             {
                 var restore = new ReplicaRestore(machine.BeginRestore());
+                restore.Offer(persister.ChainOf(state.Snapshot));
                 await LoadAsync(persister, state.Snapshot, restore);
                 await restore.Ended;
                 state = state with { Configuration = restore.Configuration };

@@ -48,6 +48,8 @@ internal sealed class OpenDisk(IDisk disk) : IDisk, IDisposable
     {
         public long Length => file.Length;
 
+        IDirectReader? IDiskFile.OpenDirect() => file.OpenDirect();
+
         public ValueTask<int> ReadAsync(long offset, Memory<byte> destination) => Open().ReadAsync(offset, destination);
 
         public void Write(long offset, ReadOnlyMemory<byte> data) => Open().Write(offset, data);

@@ -42,6 +42,9 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
     /// <summary>Whether <see cref="SnapshotStore"/> must keep the file.</summary>
     public bool IsNeeded { get; set; }
 
+    /// <summary>The file must stay while this is above 0, see <see cref="SnapshotLoan"/>.</summary>
+    public int Borrowers { get; set; }
+
     /// <summary>
     /// Opens the snapshot at an index and verifies its header. If there are two files, it chooses the whole state.
     /// </summary>
@@ -156,6 +159,9 @@ internal sealed class SnapshotFile(IDiskFile file, string name, SnapshotHeader h
             throw new CorruptStorageException(Name, 0, "the checksum of the whole content is wrong");
         unreadable?.Throw();
     }
+
+    /// <summary>Lets a state read its values from the file; <see langword="null"/> if the disk cannot.</summary>
+    public SnapshotLoan? Lend() => file.OpenDirect() is { } direct ? new SnapshotLoan(this, direct) : null;
 
     /// <inheritdoc/>
     public void Dispose() => file.Dispose();

@@ -140,7 +140,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
 
     /// <summary>Whether a reader keeps a file from before this entry.</summary>
     public bool HasReaderBefore(LogIndex index) =>
-        _readers.Files.Any(file => new SnapshotChain(file).Files[0].Id.Index < index);
+        ReadFiles.Any(file => new SnapshotChain(file).Files[0].Id.Index < index);
 
     /// <summary>Stores a received piece. Only one call may run at a time.</summary>
     /// <exception cref="DiskFullException">The rest has no room on the node's disk, so it is given up.</exception>
@@ -219,10 +219,13 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
         return chunk;
     }
 
+    /// <summary>A durable snapshot with everything that it builds on.</summary>
+    public SnapshotChain ChainOf(SnapshotId id) =>
+        new(Find(id) ?? throw new InvariantViolationException("snapshot", $"{id} is not stored"));
+
     /// <summary>Passes a snapshot's content to a state machine.</summary>
-    public ValueTask RestoreAsync(SnapshotId id, ISnapshotRestore restore) => Find(id) is { } file
-        ? new SnapshotChain(file).RestoreAsync(restore, options.Progress)
-        : throw new InvariantViolationException("snapshot", $"{id} is not stored");
+    public ValueTask RestoreAsync(SnapshotId id, ISnapshotRestore restore) =>
+        ChainOf(id).RestoreAsync(restore, options.Progress);
 
     /// <summary>
     /// Deletes snapshots that are no longer needed, including partly received ones. A snapshot that is being sent may
@@ -254,6 +257,8 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
     /// <summary>The current snapshot, to which the durable log refers. Older snapshots are no longer needed.</summary>
     private SnapshotId InForce => log.Durable.Snapshot;
 
+    private IEnumerable<SnapshotFile> ReadFiles => _readers.Files.Concat(_files.All.Where(file => file.Borrowers > 0));
+
     private bool HasObsoleteReception => _reception is { IsStoring: false } && !IsWanted(_reception.Id);
 
     private SnapshotFile? Obsolete()
@@ -267,7 +272,7 @@ internal sealed class SnapshotStore(IDisk disk, StorageOptions options, GroupLog
             _needsAllFiles = InForce;
         Keep(_reception?.Last);
         Keep(_reception?.Writer is { } completing ? Find(completing.Id) : null);
-        foreach (var file in _readers.Files)
+        foreach (var file in ReadFiles)
             Keep(file);
         foreach (var file in _files.All)
         {

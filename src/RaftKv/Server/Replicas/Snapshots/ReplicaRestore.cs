@@ -16,6 +16,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     private readonly AsyncRestore? _async = state as AsyncRestore;
     private readonly IPausingRestore? _pausing = state as IPausingRestore;
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
+    private Queue<SnapshotFile>? _lentFiles;
     private int _read;
     private Configuration? _configuration;
 
@@ -34,6 +35,13 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     /// <summary>The bytes of the snapshot so far.</summary>
     public long BytesRead { get; private set; }
 
+    /// <summary>Lets the state leave parts in the files that will be read, if it wants to.</summary>
+    public void Offer(SnapshotChain chain)
+    {
+        if (state is ILazyRestore lazy && lazy.TryBeLazy(chain.StreamBytes))
+            _lentFiles = new(chain.Files);
+    }
+
     public void Read(ReadOnlySpan<byte> bytes)
     {
         BytesRead += bytes.Length;
@@ -50,6 +58,8 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
             else if (_head.AsSpan(ReplicaCut.LengthBytes) is var encoded
                 && !ConfigurationCodec.TryDecode(encoded, out _configuration))
                 throw Malformed($"has an invalid configuration: {ConfigurationCodec.Problem(encoded)}");
+            else if (_lentFiles?.Dequeue().Lend() is { } loan)
+                ((ILazyRestore)state!).BeginFile(loan, _head.Length, loan);
         }
 
         if (!bytes.IsEmpty)

@@ -1,0 +1,36 @@
+using RaftKv.Sim.World;
+
+namespace RaftKv.Sim.Cluster;
+
+/// <summary>The loop of a running node must not wait for moved values, whether its disk hangs or not.</summary>
+internal static class BlockingCheck
+{
+    public const string Property = "the event loop never waits for a disk";
+
+    [ThreadStatic]
+    private static bool _isInspected;
+
+    /// <summary>Runs a check of the simulator that reads a store within one of its turns.</summary>
+    public static T Inspect<T>(Func<T> check)
+    {
+        _isInspected = true;
+        try
+        {
+            return check();
+        }
+        finally
+        {
+            _isInspected = false;
+        }
+    }
+
+    /// <summary>Judges a call that blocks. Only a start may do so, and a store without history.</summary>
+    public static void Judge(SimWorld world, Machine machine, string verb)
+    {
+        if (_isInspected || machine is not { Node: not null, Host.Platform.Loop.IsCurrent: true })
+            return;
+        var running = KnownCluster.ServersOf(machine).Where(server => !server.Replica.IsStopped).ToList();
+        if (running.Count > 0 && running.TrueForAll(server => server.StateMachine.HasHistory))
+            world.Fail(Property, $"the event loop of {machine.Address} {verb} a file with values");
+    }
+}

@@ -1,0 +1,153 @@
+using Google.Protobuf;
+using RaftKv.Etcd.Calls;
+using RaftKv.Etcd.Protocol;
+using RaftKv.KeyValue;
+using RaftKv.Rigs;
+using RaftKv.Scheduling;
+using RaftKv.Sim.World;
+using Xunit;
+using static RaftKv.Scenarios.Etcd.MeteredMember;
+
+namespace RaftKv.Scenarios.Etcd;
+
+/// <summary>A store is larger than its memory, and the disk with its values hangs. Its log has another disk.</summary>
+public sealed class HangingValuesTests
+{
+    private const int LimitBytes = 4 << 20;
+    private const int ValueBytes = 16 << 10;
+    private const int Keys = 300;
+
+    private static readonly TimeSpan _shortHang = TimeSpan.FromSeconds(2);
+    private static readonly ByteString _cold = Bytes("k/0/k");
+    private static readonly ByteString _warm = Bytes("warm/0/k");
+
+    // Of the values alone. The member takes no snapshots, so its log would fill it.
+    private readonly MemoryAccount _account = new(LimitBytes);
+    private readonly List<string> _blockingCalls = [];
+    private SimNode _host = null!;
+
+    public static TheoryData<string> Readers => ["get", "range", "past", "compare", "watch", "snapshot"];
+
+    [Theory]
+    [MemberData(nameof(Readers))]
+    public void A_read_of_moved_values_waits_while_others_are_served(string reader) => RunHanging(async member =>
+    {
+        var waiting = member.Begin(RequestOf(reader));
+        var warm = await member.CallAsync(new RangeRequest { Key = _warm });
+        await member.CallAsync(new PutRequest { Key = _cold, Value = Bytes("short") });
+
+        Assert.Equal(ValueBytes, ((RangeResponse)warm.Responses[0]).Kvs[0].Value.Length);
+        Assert.False(waiting.End.IsCompleted);
+        Assert.Equal(1, member.Server.Reads.Loads.Count);
+        await RepairAsync(member);
+        if (reader == "watch")
+            Assert.Equal(Keys + 1, waiting.Responses.Cast<WatchResponse>().Sum(response => response.Events.Count));
+        else
+            Assert.Null(await waiting.End);
+    });
+
+    [Fact]
+    public void A_command_that_needs_a_moved_value_waits_before_it_begins() => RunHanging(async member =>
+    {
+        var put = member.Begin(new PutRequest { Key = _cold, Value = Bytes("new"), PrevKv = true });
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        await member.CallAsync(new RangeRequest { Key = _warm, Serializable = true });
+        Assert.False(put.End.IsCompleted);
+        await RepairAsync(member);
+        Assert.Null(await put.End);
+        Assert.Equal(ValueBytes, ((PutResponse)put.Responses[0]).PrevKv.Value.Length);
+    });
+
+    [Fact]
+    public void A_transaction_does_not_wait_for_the_value_of_a_branch_that_it_skips() => RunHanging(async member =>
+    {
+        var update = await member.CallAsync(new TxnRequest
+        {
+            Compare = { new Compare { Key = _cold, Target = Compare.Types.CompareTarget.Version, Version = 1 } },
+            Success = { new RequestOp { RequestPut = new() { Key = _cold, Value = Bytes("new") } } },
+            Failure = { new RequestOp { RequestRange = new() { Key = _cold } } },
+        });
+
+        Assert.True(((TxnResponse)update.Responses[0]).Succeeded);
+    });
+
+    [Fact]
+    public void Commands_wait_when_a_tenth_of_the_heap_is_unwritten() => RunHanging(async member =>
+    {
+        var revision = member.Revision;
+        await member.FillAsync("more", keys: 50, ValueBytes);
+
+        Assert.InRange(member.Revision - revision, 20, 30);
+        Assert.InRange(_account.BytesOf(MemoryUse.Values), 0, (LimitBytes * 55 / 100) + ValueBytes);
+        await RepairAsync(member);
+        Assert.Equal(revision + 50, member.Revision);
+        Assert.InRange(_account.BytesOf(MemoryUse.Values), 0, _account.ValueCapacityBytes);
+    });
+
+    [Fact]
+    public void Values_that_cannot_leave_take_the_memory_of_clients_work() => RunHanging(async member =>
+    {
+        var before = _account.UnreservedBytes;
+        _account.Add(MemoryUse.Watches, LimitBytes / 4);
+        member.Server.Evictor!.Schedule();
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        Assert.InRange(before - _account.UnreservedBytes, LimitBytes * 38 / 100, LimitBytes * 42 / 100);
+        await RepairAsync(member);
+        Assert.Equal(LimitBytes / 4, before - _account.UnreservedBytes);
+    });
+
+    [Fact]
+    public void A_watch_that_waits_in_vain_ends_so_that_its_client_moves() => RunHanging(async member =>
+    {
+        var grace = new TimeSpan(member.Server.Replica.Condition.Grace);
+        _host.DiskFaults.ValuesLatency = 2 * grace;
+        var watch = member.Begin(RequestOf("watch"));
+
+        await member.Rig.SleepAsync(grace - Rig.Moment);
+        Assert.False(watch.End.IsCompleted);
+        await member.Rig.SleepAsync(2 * Rig.Moment);
+        Assert.Equal(GrpcStatus.Unavailable, (await watch.End)!.Status);
+
+        await RepairAsync(member);
+        await member.Rig.SleepAsync(grace);
+        await member.CallAsync(new RangeRequest { Key = Bytes("k/1/k") });
+    });
+
+    private static IMessage RequestOf(string reader) => reader switch
+    {
+        "get" => new RangeRequest { Key = _cold },
+        "range" => Below("k"),
+        "past" => new RangeRequest { Key = _cold, Revision = Keys / 2 },
+        "compare" => new TxnRequest { Compare = { CompareAll(Below("k")) } },
+        "watch" => Watch(Below("k"), from: 1),
+        _ => new SnapshotRequest(),
+    };
+
+    private async Task RepairAsync(MeteredMember member)
+    {
+        _host.DiskFaults.Repair();
+        await member.Rig.SleepAsync(_shortHang + Rig.Moment);
+    }
+
+    private void RunHanging(Func<MeteredMember, Task> test) => Run(
+        async member =>
+        {
+            _host = member.Rig.Host;
+            _host.DiskFaults.Blocked = _blockingCalls.Add;
+            await member.FillAsync("k", Keys, ValueBytes);
+            await member.FillAsync("warm", keys: 1, ValueBytes);
+            Assert.True(member.Server.StateMachine.IsCold(new KvKey(_cold.Span)));
+            _host.DiskFaults.ValuesLatency = _shortHang;
+            await test(member);
+            Assert.Empty(_blockingCalls);
+        },
+        new KvOptions
+        {
+            ValueMemory = new ValueMemory(long.MaxValue, () => ((SimStorage)_host.Storage).CreateScratchFile())
+            {
+                Account = _account,
+            },
+        });
+}
