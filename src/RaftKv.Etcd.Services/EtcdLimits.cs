@@ -45,6 +45,12 @@ internal sealed record EtcdLimits
     /// <summary>The renewals in progress that all streams share, if the memory allows so many.</summary>
     public int RenewalsAtATime { get; init; } = 8192;
 
+    /// <summary>The longest wait of a renewal for others, see <see cref="Services.RenewalPatience"/>.</summary>
+    public TimeSpan RenewalPatience { get; init; } = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>Renewals wait only while so many arrive in four times that patience.</summary>
+    public int ManyRenewals { get; init; } = 8;
+
     /// <summary>The size of a page in a snapshot: a power of 2, and at least 512.</summary>
     public int SnapshotPageBytes { get; init; } = 4096;
 

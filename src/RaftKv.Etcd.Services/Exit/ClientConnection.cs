@@ -8,6 +8,9 @@ internal class ClientConnection
     private ConnectionShare? _answers;
     private ConnectionShare? _events;
 
+    /// <summary>The timestamp of the last answer to a renewal; <see langword="null"/> before the first.</summary>
+    public long? RenewedAt { get; set; }
+
     /// <summary>The connection's part in the <see cref="ExitQueue"/> of a use.</summary>
     public ConnectionShare ShareOf(MemoryUse use) =>
         use == MemoryUse.Events ? _events ??= new ConnectionShare() : _answers ??= new ConnectionShare();

@@ -15,6 +15,7 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
     private const long MaxTtl = 9_000_000_000;
 
     private readonly Renewals _renewals = new(store, ended);
+    private readonly RenewalPatience _patience = new(store);
     private readonly RenewalBudget _budget = new(store.Node.Memory, store.Limits.RenewalsAtATime);
 
     public IEnumerable<Method> Methods => Method.AtLeader(
@@ -126,8 +127,9 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
         await store.Mover.RequireAsync(MemberNeed.Leader, call);
         var renew = await access.PermitAsync(KvRequest.RenewLease(id), call);
         var (revision, ttl) = id != 0
-            ? await _renewals.RenewAsync(renew, call.Cancellation)
+            ? await _renewals.RenewAsync(renew, _patience.Allows(id, call.Connection), call.Cancellation)
             : new Renewals.Outcome(store.Revision, TimeSpan.Zero);
+        call.Connection.RenewedAt = store.Platform.Time.GetTimestamp();
         return new LeaseKeepAliveResponse { Header = store.Header(revision), ID = id, TTL = Seconds(ttl) };
     }
 

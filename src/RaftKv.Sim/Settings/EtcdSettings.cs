@@ -251,5 +251,7 @@ internal sealed record EtcdSettings
         RequestTimeout = electionTimeout * Pick(choose, "request time-out", 2, 5),
         SmallAnswerBytes = Pick(choose, "small answer", 4096, 0, 64),
         MaxAnswerMemoryBytes = Pick(choose, "answer memory", 0, 0, 100, 4000),
+        RenewalPatience = TimeSpan.FromMilliseconds(Pick(choose, "patience of renewals", 50, 10, 2)),
+        ManyRenewals = Pick(choose, "many renewals", 8, 1, 1),
     };
 }

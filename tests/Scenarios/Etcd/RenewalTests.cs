@@ -250,6 +250,58 @@ public sealed class RenewalTests
             Assert.Equal(KvStatus.Rejected, (await cluster.Leader.ExecuteAsync(LabCluster.Command(request))).Status);
         });
 
+    [Fact]
+    public void A_fleet_shares_few_entries_and_none_of_it_waits_long() => RunFleet(async (rig, cluster, fleet) =>
+    {
+        var before = cluster.Leader.Replica.Raft.LastIndex;
+
+        for (var next = 0; next < fleet.Length; next++)
+        {
+            fleet[next].Send(new LeaseKeepAliveRequest { ID = 1 });
+            await rig.SleepAsync(Rig.Ms(5));
+            Assert.All(fleet[..Math.Max(0, next - 12)], call => Assert.Equal(2, call.Responses.Count));
+        }
+
+        // Those that show that there are many go alone.
+        Assert.InRange(cluster.Leader.Replica.Raft.LastIndex - before, 10, 20);
+    });
+
+    [Theory]
+    [InlineData("in a row", false)]
+    [InlineData("near its end", false)]
+    [InlineData("the first", false)]
+    [InlineData("alone", false)]
+    [InlineData("as the fleet", true)]
+    public void A_renewal_beside_a_fleet_waits_only_if_it_is_in_no_hurry(string kind, bool waits) =>
+        RunFleet(async (rig, cluster, fleet) =>
+        {
+            var member = cluster.EtcdOf(cluster.Follower);
+            await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 2, TTL = 2 });
+            var call = fleet[^1];
+            foreach (var other in kind == "in a row" ? fleet[^20..] : fleet[..20])
+                other.Send(new LeaseKeepAliveRequest { ID = 1 });
+            await rig.SleepAsync(Rig.Moment * (kind == "alone" ? 10 : 1));
+            var answers = kind == "the first" ? 0 : call.Responses.Count;
+
+            if (kind == "the first")
+                call = Renew(member, 1);
+            else
+                call.Send(new LeaseKeepAliveRequest { ID = kind == "near its end" ? 2 : 1 });
+
+            await rig.SleepAsync(Rig.Ms(25));
+            Assert.Equal(waits ? answers : answers + 1, call.Responses.Count);
+        });
+
+    /// <summary>Runs a test with 100 connections that have renewed the lease 1 a second ago.</summary>
+    private static void RunFleet(Func<Rig, LabCluster, LabCall[], Task> test) =>
+        Run(RecordedFormat.Newest, async (rig, cluster, member) =>
+        {
+            await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 1, TTL = 500 });
+            LabCall[] fleet = [.. Enumerable.Range(0, 100).Select(_ => Renew(member, 1))];
+            await rig.SleepAsync(10 * Rig.Moment);
+            await test(rig, cluster, fleet);
+        });
+
     private static LabCall Renew(EtcdServices member, long id) =>
         new(member, new LeaseKeepAliveRequest { ID = id }, login: null);
 

@@ -92,7 +92,7 @@ internal static class Differences
             "every 5 seconds, unless you set the flag. A client that reconnects is rarely behind a compaction"),
         new("renewing a lease", "in the leader's memory",
             "waits for a flush, so the next leader knows of it. Renewals that reach a member together share one "
-            + "entry of the Raft log"),
+            + "entry of the Raft log. While a member gets many, one that is in no hurry waits up to 50 ms for others"),
         new("leases after an election", "begin their TTL again",
             "are extended by the time without a leader, and by at most an election timeout plus a tenth of their TTL "
             + "or a second, whichever is more"),
