@@ -11,6 +11,8 @@ if (args is [JobGuard.Argument])
 CollectorSettings.FitHeapToContainer();
 var isNode = args is ["serve" or "etcd", ..];
 if (isNode)
+    CollectorSettings.FitBudgetToHeap();
+if (isNode)
     HeapExhaustion.ExitOnIt();
 else
     HeapExhaustion.ReportIt();

@@ -14,8 +14,22 @@ internal static partial class ProcessRestart
     /// <param name="defaults">Further variables. One that the user has set keeps its value.</param>
     public static void Try(IEnumerable<string> commandLine, IReadOnlyDictionary<string, string> defaults)
     {
-        if (OperatingSystem.IsWindows() || Environment.ProcessPath is not { } executable)
-            return;
+        if (!OperatingSystem.IsWindows() && Environment.ProcessPath is { } executable)
+            Replace(executable, commandLine, defaults);
+    }
+
+    /// <summary>Like <see cref="Try"/> on Linux, with the name and the command line that the process has.</summary>
+    public static void TryAsStarted(IReadOnlyDictionary<string, string> defaults)
+    {
+        const int NameOfExecutable = 31;
+        const string CommandLine = "/proc/self/cmdline";
+        if (File.Exists(CommandLine) && Marshal.PtrToStringUTF8(GetAuxiliaryValue(NameOfExecutable)) is { } executable)
+            Replace(executable, File.ReadAllText(CommandLine).Split('\0')[..^1], defaults);
+    }
+
+    private static void Replace(
+        string executable, IEnumerable<string> commandLine, IReadOnlyDictionary<string, string> defaults)
+    {
         var variables = new Dictionary<string, string>(defaults);
         foreach (DictionaryEntry own in Environment.GetEnvironmentVariables())
             variables[$"{own.Key}"] = $"{own.Value}";
@@ -42,6 +56,9 @@ internal static partial class ProcessRestart
             // The program runs without that socket, too.
         }
     }
+
+    [LibraryImport("libc", EntryPoint = "getauxval")]
+    private static partial nint GetAuxiliaryValue(nuint type);
 
     [LibraryImport("libc", EntryPoint = "execve", StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Execute(string file, string?[] arguments, string?[] variables);

@@ -73,7 +73,7 @@ public sealed class LauncherTests : IDisposable
     public async Task Nodes_collect_garbage_in_small_steps_and_a_measured_client_does_not()
     {
         var settings = Path.ChangeExtension(typeof(NodeProcess).Assembly.Location, ".runtimeconfig.json");
-        Assert.Contains("\"System.GC.Gen0MaxBudget\": 4194304", await File.ReadAllTextAsync(settings));
+        Assert.Contains("\"System.GC.Gen0MaxBudget\": 16777216", await File.ReadAllTextAsync(settings));
         using var launcher = Launch("--nodes", "1");
         await launcher.PrintsAsync("ready after");
         Assert.False(HasOwnSettings(launcher.Nodes[1]));
@@ -81,6 +81,19 @@ public sealed class LauncherTests : IDisposable
         await Eventually.HoldsAsync("bench has the runtime's own settings", () => HasOwnSettings(bench.Id));
         Assert.Equal(0, await bench.ExitCodeAsync());
         Assert.Contains("raftkv\tput\t1\t64\t", bench.Output, StringComparison.Ordinal);
+    }
+
+    [LinuxFact]
+    public async Task A_node_with_a_small_heap_collects_garbage_more_often()
+    {
+        using var member = new LoopbackMember("n1", _directory.Path);
+        var heap = new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{256 << 20:x}" };
+
+        using var node = new ProgramProcess(heap, ["etcd", .. member.EtcdFlags([member])]);
+
+        await node.PrintsAsync("ready to serve");
+        var variables = await File.ReadAllTextAsync($"/proc/{node.Id}/environ");
+        Assert.Contains("DOTNET_GCGen0MaxBudget=400000", variables, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using RaftKv.Hosting.Nodes;
 using RaftKv.Terminals;
 
 namespace RaftKv.Node.Startup;
@@ -5,7 +6,7 @@ namespace RaftKv.Node.Startup;
 /// <summary>
 /// The garbage collector's settings. This program has those of a node, in its project file: with a small budget it
 /// collects more often, and each pause is short enough for heartbeats. A measured client does better with the runtime's
-/// own settings. The runtime reads them only when it starts, so the client starts itself again.
+/// own settings. The runtime reads them only when it starts, so a program that needs others starts itself again.
 /// </summary>
 internal static class CollectorSettings
 {
@@ -13,6 +14,12 @@ internal static class CollectorSettings
     private const long BesideHeapBytes = 128L << 20;
 
     private const string BudgetVariable = "DOTNET_GCGen0MaxBudget";
+    private const string SizeVariable = "DOTNET_GCgen0size";
+
+    /// <summary>In a smaller heap, the usual generation 0 would take more than 3 % of it.</summary>
+    private const long LargeHeapBytes = 512L << 20;
+
+    private const int SmallBudgetBytes = 4 << 20;
 
     /// <summary>The memory of the container, or else of the machine. The runtime tells only a share of it.</summary>
     public static long MachineBytes
@@ -24,16 +31,23 @@ internal static class CollectorSettings
         }
     }
 
+    private static bool HasOwnBudget => Environment.GetEnvironmentVariable(BudgetVariable) is not null;
+
     /// <summary>
     /// Starts this program again in the same process, with the runtime's own settings. Returns if that was done, or if
     /// the system cannot do this.
     /// </summary>
     public static void Reset(string[] arguments)
     {
-        if (Environment.GetEnvironmentVariable(BudgetVariable) is not null)
-            return;
-        var variables = new Dictionary<string, string> { [BudgetVariable] = "0" };
-        ProcessRestart.Try([.. NodeProcess.Program, .. arguments], variables);
+        if (!HasOwnBudget)
+            ProcessRestart.Try([.. NodeProcess.Program, .. arguments], VariablesFor(budgetBytes: 0));
+    }
+
+    /// <summary>Starts a node on Linux again with a smaller generation 0, if its heap is small.</summary>
+    public static void FitBudgetToHeap()
+    {
+        if (OperatingSystem.IsLinux() && !HasOwnBudget && NodeMemory.LimitBytes < LargeHeapBytes)
+            ProcessRestart.TryAsStarted(VariablesFor(SmallBudgetBytes));
     }
 
     /// <summary>
@@ -52,4 +66,7 @@ internal static class CollectorSettings
         AppContext.SetData("GCHeapHardLimit", (ulong)heapBytes);
         GC.RefreshMemoryLimit();
     }
+
+    private static Dictionary<string, string> VariablesFor(int budgetBytes) =>
+        new() { [BudgetVariable] = $"{budgetBytes:x}", [SizeVariable] = "0" };
 }
