@@ -18,7 +18,7 @@ const string Usage = """
                                      long, restart, join, rolling).
                                      The absolute path of another build adds that to the systems
            etcd CASE PROGRAM...      the etcd API of several builds, or of "etcd", in turns
-                                     CASE: renewals, fleet, watchers or delete
+                                     CASE: renewals, watchers or delete
            etcd gets OLD NEW         the CPU time and bytes for gets and puts through the etcd API of two builds
            etcd pauses KEYS PROGRAM...  the longest pause of a small get beside each heavy request
     """;

@@ -13,7 +13,6 @@ internal static class EtcdBench
         new Dictionary<string, Func<string, Task<string>>>
         {
             ["renewals"] = RenewAsync,
-            ["fleet"] = FleetBench.RunAsync,
             ["watchers"] = WatchAsync,
             ["delete"] = DeleteAsync,
         };

@@ -29,14 +29,16 @@ internal static class Load
     }
 
     /// <summary>Warms up for a third of the duration, and then measures.</summary>
-    /// <returns>See <see cref="Summarize"/>.</returns>
+    /// <returns>See <see cref="Summarize"/>. Then the microseconds of the busiest event loop for each.</returns>
     public static async Task<double[]> MeasureAsync(
         LoopbackCluster servers, Func<int, Task> operate, int callers, TimeSpan duration)
     {
         await RunAsync(operate, callers, duration / 3);
-        var (theirs, ours) = (servers.Cpu, Environment.CpuUsage.TotalTime);
+        var (theirs, loops, ours) = (servers.Cpu, servers.LoopTimes, Environment.CpuUsage.TotalTime);
         var times = await RunAsync(operate, callers, duration);
-        return Summarize(times, duration, servers.Cpu - theirs, Environment.CpuUsage.TotalTime - ours);
+        var loop = servers.LoopTimes.Zip(loops, (after, before) => after - before).Max();
+        var numbers = Summarize(times, duration, servers.Cpu - theirs, Environment.CpuUsage.TotalTime - ours);
+        return [.. numbers, loop.TotalMicroseconds / times.Length];
     }
 
     /// <summary>Makes the numbers of a row from the sorted times of its operations.</summary>

@@ -13,7 +13,8 @@ internal static class PeerBench
     private static readonly string[] _ofSmallStore =
         ["leader", "single", "follower", "failover", "kubernetes", "narrow"];
     private static readonly string[] _ofLargeStore = ["restart", "join"];
-    private static readonly string[] _parts = [.. _ofSmallStore, "memory", "long", .. _ofLargeStore, "rolling"];
+    private static readonly string[] _parts =
+        [.. _ofSmallStore, .. CrowdRun.Parts, "memory", "long", .. _ofLargeStore, "rolling"];
     private static readonly string[] _operations = ["put", "get"];
     private static readonly LongValueRun[] _longValues = [new(16, callers: 16), new(256, callers: 8)];
 
@@ -66,6 +67,12 @@ internal static class PeerBench
                 yield return (peer.Name, row);
         }
 
+        foreach (var peer in peers.Where(peer => peer.HasEtcdApi))
+        {
+            await foreach (var row in new CrowdRun(peer.EtcdCommand!).MeasureAsync(parts, operations))
+                yield return (peer.Name, row);
+        }
+
         foreach (var peer in parts.Contains("memory") ? peers : [])
         {
             await foreach (var row in MemoryRun.MeasureAsync(peer))
@@ -95,7 +102,7 @@ internal static class PeerBench
 
     private static void PrintMedians(List<(string Peer, Row Row)> results)
     {
-        Console.WriteLine("system\twhat\toperations/s\tserver CPU us\tclient CPU us\tmedian ms\t99 % ms");
+        Console.WriteLine("system\twhat\toperations/s\tserver CPU us\tclient CPU us\tmedian ms\t99 % ms\tloop us");
         foreach (var all in results
             .GroupBy(result => (result.Peer, result.Row.What), result => result.Row.Numbers)
             .OrderBy(all => all.Key.What, StringComparer.Ordinal))

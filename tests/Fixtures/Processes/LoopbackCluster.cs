@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace RaftKv.Fixtures.Processes;
 
 /// <summary>Members on this machine, with a temporary directory. Both end with this object.</summary>
@@ -7,8 +9,11 @@ internal sealed class LoopbackCluster : IDisposable
 
     private readonly TemporaryDirectory _directory = new();
 
-    public LoopbackCluster(int size) =>
-        Members = [.. Enumerable.Range(1, size).Select(id => new LoopbackMember($"n{id}", Directory))];
+    public LoopbackCluster(int size, string clientScheme = "http") => Members =
+    [
+        .. Enumerable.Range(1, size)
+            .Select(id => new LoopbackMember($"n{id}", Directory) { ClientScheme = clientScheme }),
+    ];
 
     public LoopbackMember[] Members { get; }
 
@@ -16,6 +21,9 @@ internal sealed class LoopbackCluster : IDisposable
 
     /// <summary>The CPU time that the members have used.</summary>
     public TimeSpan Cpu => TimeSpan.FromTicks(Members.Sum(member => member.CpuTime.Ticks));
+
+    /// <summary>The CPU time of each member's event loop and its disk thread, on Linux. It is 0 for etcd.</summary>
+    public TimeSpan[] LoopTimes => [.. Processes.Select(process => LoopTimeOf(process.Id))];
 
     /// <summary>The resident memory of all members.</summary>
     public double Megabytes => Processes.Sum(process => process.ResidentBytes) / 1e6;
@@ -69,6 +77,28 @@ internal sealed class LoopbackCluster : IDisposable
             member.Dispose();
         if (System.IO.Directory.Exists(Directory))
             _directory.Dispose();
+    }
+
+    private static TimeSpan LoopTimeOf(int process)
+    {
+        var time = TimeSpan.Zero;
+        foreach (var thread in System.IO.Directory.GetDirectories($"/proc/{process}/task"))
+        {
+            try
+            {
+                if (File.ReadAllText($"{thread}/comm") is ['n', 'o', 'd', 'e', ..] or ['d', 'i', 's', 'k', ..])
+                    time += TimeSpan.FromTicks(NanosecondsOf(thread) / TimeSpan.NanosecondsPerTick);
+            }
+            catch (IOException)
+            {
+                // A thread of the pool has ended.
+            }
+        }
+
+        return time;
+
+        static long NanosecondsOf(string thread) =>
+            long.Parse(File.ReadAllText($"{thread}/schedstat").Split(' ')[0], CultureInfo.InvariantCulture);
     }
 
     private async Task<int[]> ReadLeadersAsync()
