@@ -44,6 +44,22 @@ public sealed class ChangesTests
     }
 
     [Fact]
+    public void Changes_whose_history_takes_the_value_of_an_unchanged_key_are_refused()
+    {
+        Apply(KvRequest.Put("key-a", new byte[20_000]));
+        Apply(KvRequest.Put("key-b", new byte[20_000]));
+        var first = _rig.Snapshot;
+        Apply(KvRequest.Put("key-a", Bytes("2")));
+        var changes = _rig.Changes;
+        changes[changes.AsSpan().IndexOf("key-a"u8) + "key-".Length] = (byte)'b';
+
+        var problem = Assert.Throws<InvalidDataException>(
+            () => KvRig.RestoreParts(new(KvRig.OnDisk(new KvOptions())), [first, changes]));
+
+        Assert.Contains("lack a key", problem.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void After_many_changes_the_next_snapshot_contains_the_whole_state()
     {
         Assert.False(_rig.Machine.CanCutChanges);

@@ -42,7 +42,7 @@ internal sealed class EventBatch(long allowance, long reservedBytes, int shortBy
         var changes = new List<KvEvent>();
         _readBytes += reader.Read(changes, isGranted ? 0 : _mostBytes - _readBytes, KvEvent.ObjectsBytes);
         watch.HasReserved &= changes.Count == 0;
-        if (!isGranted && changes.Count > 0 && (IsFull || reader.IsWithinRevision))
+        if (!isGranted && changes.Count > 0 && (IsFull || reader.IsWithinLongRevision))
             PutBackLongRevision(watch, changes);
         return changes;
     }

@@ -80,6 +80,8 @@ internal sealed class Store
     /// <summary>Wakes the calls that wait for changes.</summary>
     public WaitingWatches Watches { get; }
 
+    public EventMessages Events { get; } = new();
+
     public TurnBudget Turns => StateMachine.Turns;
 
     /// <summary>The node's platform.</summary>
@@ -217,10 +219,15 @@ internal sealed class Store
     {
         share ??= Turns.LongReads;
         await AwaitRevisionAsync(call);
-        if (!await Gate.Loads.TryLoadAsync(call.Cold, call, call.Cancellation))
+        while (!await Gate.Loads.TryLoadAsync(call.Cold, call, call.Cancellation))
         {
             call.Cancellation.ThrowIfCancellationRequested();
-            throw Replica.IsStopped ? EtcdException.Stopped() : Failures.TimedOut();
+            if (Replica.IsStopped)
+                throw EtcdException.Stopped();
+            // Only a watch can go on at another member. All else takes as long as its client waits.
+            if (share == Turns.Watches && Replica.Raft.Configuration.Members.Count > 1)
+                throw Failures.TimedOut();
+            await Task.Delay(_heartbeatInterval, Platform.Time, call.Cancellation);
         }
 
         await NextSliceAsync(share, call);

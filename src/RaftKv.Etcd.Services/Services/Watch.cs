@@ -76,20 +76,23 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
 
     /// <summary>Adds changes to the next response, in fragments if it is large and the client wants that.</summary>
     /// <param name="changes">The changes, before the filters.</param>
+    /// <param name="messages">Converts them.</param>
     /// <param name="header">The header, to know its size.</param>
     /// <param name="fragmentBytes">The size that only a fragment with a single event may reach.</param>
     /// <returns>The growth of <see cref="UnsentBytes"/>.</returns>
-    public long Add(IEnumerable<KvEvent> changes, ResponseHeader header, int fragmentBytes)
+    public long Add(List<KvEvent> changes, EventMessages messages, ResponseHeader header, int fragmentBytes)
     {
         var before = UnsentBytes;
-        foreach (var change in changes.Where(change => change.IsDelete ? _wantsDeletes : _wantsPuts))
+        foreach (var change in changes)
         {
-            var converted = ToEvent(change);
+            if (!(change.IsDelete ? _wantsDeletes : _wantsPuts))
+                continue;
+            var converted = messages.Of(change);
             var more = WantsFragments ? 1 + CodedOutputStream.ComputeMessageSize(converted) : 0;
             if (_unsent is null || (more > 0 && _bytes + more >= fragmentBytes))
             {
                 (_unsent ??= []).Add(new WatchResponse { Header = header, WatchId = id, Fragment = true });
-                _bytes = _unsent[^1].CalculateSize();
+                _bytes = WantsFragments ? _unsent[^1].CalculateSize() : 0;
             }
 
             _unsent[^1].Events.Add(converted);
@@ -107,15 +110,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     {
         (var fragments, _unsent) = (_unsent, null);
         UnsentBytes = 0;
-        fragments?.ForEach(fragment => fragment.Header = header);
+        for (var i = 0; i < fragments?.Count; i++)
+            fragments[i].Header = header;
         fragments?[^1].Fragment = false;
         return fragments ?? [];
     }
-
-    private static Event ToEvent(KvEvent change) => new()
-    {
-        Type = change.IsDelete ? Event.Types.EventType.Delete : Event.Types.EventType.Put,
-        Kv = RangeConversion.ToKeyValue(change.Item),
-        PrevKv = change.Previous is { } previous ? RangeConversion.ToKeyValue(previous) : null,
-    };
 }

@@ -283,8 +283,8 @@ internal sealed class WatchSet(
             return false;
         // A snapshot also wakes a watch of the future. All progress would wait for the revision in its header.
         var header = store.Header(Math.Min(reader.Next - 1, Revision));
-        var unsent = _unsent.Bytes + watch.Add(changes, header, store.Limits.MaxRequestBytes);
-        var hasMemory = !reader.IsWithinRevision || _unsent.TryResize(unsent);
+        var unsent = _unsent.Bytes + watch.Add(changes, store.Events, header, store.Limits.MaxRequestBytes);
+        var hasMemory = !reader.IsWithinLongRevision || _unsent.TryResize(unsent);
         _unsent.Resize(unsent);
         if (!hasMemory)
         {

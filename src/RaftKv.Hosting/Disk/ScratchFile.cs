@@ -25,8 +25,9 @@ internal sealed class ScratchFile(
     private FileStream? _file;
     private long _length;
 
+    /// <summary>The stream's own property seeks, which waits on Windows for the other thread's operation.</summary>
     private SafeFileHandle Handle =>
-        (_file ??= PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose)).SafeFileHandle;
+        field ??= (_file = PrivateFiles.Open(path, FileShare.None, FileOptions.DeleteOnClose)).SafeFileHandle;
 
     private DirectReader Reader => field ??= new(path, () => Handle, thread);
 
@@ -75,7 +76,11 @@ internal sealed class ScratchFile(
     }
 
     /// <inheritdoc/>
-    public void Discard(long offset, long length) => UnixFile.PunchHole(Handle, offset, length);
+    public void Discard(long offset, long length)
+    {
+        if (_file is not null)
+            UnixFile.PunchHole(Handle, offset, length);
+    }
 
     /// <inheritdoc/>
     public void Dispose()

@@ -1,3 +1,5 @@
+using System.Runtime.ExceptionServices;
+
 namespace RaftKv.Sim.World;
 
 /// <summary>The thread that moves the values of a process to a disk and back, beside its other operations.</summary>
@@ -16,18 +18,29 @@ internal sealed class SimValuesThread(Scheduler scheduler, SimLoop? loop, SimVol
             volume.Faults.Blocked?.Invoke(verb);
     }
 
-    public ValueTask RunAsync(Action operations) => _queue.WaitFor(() =>
+    /// <summary>As on a real thread, the caller learns of a file that was closed while its operation waited.</summary>
+    public async ValueTask RunAsync(Action operations)
     {
-        _isRunning = true;
-        try
+        ObjectDisposedException? closed = null;
+        await _queue.WaitFor(() =>
         {
-            operations();
-        }
-        finally
-        {
-            _isRunning = false;
-        }
-    });
+            _isRunning = true;
+            try
+            {
+                operations();
+            }
+            catch (ObjectDisposedException failure)
+            {
+                closed = failure;
+            }
+            finally
+            {
+                _isRunning = false;
+            }
+        });
+        if (closed is not null)
+            ExceptionDispatchInfo.Throw(closed);
+    }
 
     /// <inheritdoc cref="SimDisk.Do"/>
     public void Do(Action effect) => _queue.Do(effect);

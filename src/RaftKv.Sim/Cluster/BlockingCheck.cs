@@ -1,3 +1,4 @@
+using RaftKv.Sim.Checks;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Cluster;
@@ -7,27 +8,10 @@ internal static class BlockingCheck
 {
     public const string Property = "the event loop never waits for a disk";
 
-    [ThreadStatic]
-    private static bool _isInspected;
-
-    /// <summary>Runs a check of the simulator that reads a store within one of its turns.</summary>
-    public static T Inspect<T>(Func<T> check)
-    {
-        _isInspected = true;
-        try
-        {
-            return check();
-        }
-        finally
-        {
-            _isInspected = false;
-        }
-    }
-
     /// <summary>Judges a call that blocks. Only a start may do so, and a store without history.</summary>
     public static void Judge(SimWorld world, Machine machine, string verb)
     {
-        if (_isInspected || machine is not { Node: not null, Host.Platform.Loop.IsCurrent: true })
+        if (Inspection.IsRunning || machine is not { Node: not null, Host.Platform.Loop.IsCurrent: true })
             return;
         var running = KnownCluster.ServersOf(machine).Where(server => !server.Replica.IsStopped).ToList();
         if (running.Count > 0 && running.TrueForAll(server => server.StateMachine.HasHistory))

@@ -52,6 +52,18 @@ public sealed class ScratchFileTests : IDisposable
         });
     }
 
+    [Fact]
+    public void A_read_that_must_not_wait_returns_all_bytes_or_is_refused()
+    {
+        using IScratchFile file = new ScratchFile(_path);
+        file.Write(0, [1, 2, 3]);
+        var read = new byte[2];
+
+        // Not every system and file system can say what it has in memory.
+        Assert.Equal(file.TryRead(1, read) ? [2, 3] : [0, 0], read);
+        Assert.False(file.TryRead(2, read));
+    }
+
     [LinuxFact]
     public async Task Writes_go_to_the_disk_in_parts_and_the_writer_never_waits()
     {

@@ -132,6 +132,21 @@ public sealed class EvictionTests
     });
 
     [Fact]
+    public void A_full_disk_counts_as_full_while_a_write_is_tried_again() => RunFull(async member =>
+    {
+        var values = member.Server.StateMachine.State.Scratch!.Memory;
+        _file.IsFull = true;
+        _file.ErrorCode = 28;
+        _account.Add(MemoryUse.Watches, LimitBytes / 5);
+        member.Server.Evictor!.Schedule();
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        values.Retry();
+
+        Assert.True(values.IsOverflowing);
+    });
+
+    [Fact]
     public void A_closed_shard_lets_go_of_its_values_in_several_turns() => Run(
         async member =>
         {

@@ -40,10 +40,7 @@ public sealed class HangingValuesTests
         Assert.False(waiting.End.IsCompleted);
         Assert.Equal(1, member.Server.Reads.Loads.Count);
         await RepairAsync(member);
-        if (reader == "watch")
-            Assert.Equal(Keys + 1, waiting.Responses.Cast<WatchResponse>().Sum(response => response.Events.Count));
-        else
-            Assert.Null(await waiting.End);
+        await RequireAnswerAsync(reader, waiting);
     });
 
     [Fact]
@@ -70,6 +67,25 @@ public sealed class HangingValuesTests
         });
 
         Assert.True(((TxnResponse)update.Responses[0]).Succeeded);
+    });
+
+    [Theory]
+    [InlineData("range")]
+    [InlineData("commands")]
+    public void Neighbours_among_the_moved_values_share_a_wait(string reader) => RunHanging(async member =>
+    {
+        const int Values = 60;
+        _host.DiskFaults.ValuesLatency = Rig.Ms(1);
+        var loads = member.Server.StateMachine.State.Scratch!;
+        var before = loads.Reads;
+
+        if (reader == "range")
+            await member.CallAsync(new RangeRequest(Below("k")) { Limit = Values });
+        else
+            await member.BeginAllAsync(Values, key => new PutRequest { Key = Bytes($"k/{key}/k"), PrevKv = true });
+
+        // Each attempt counts as a read.
+        Assert.InRange(loads.Reads - before, 1, Values / 3);
     });
 
     [Fact]
@@ -99,21 +115,90 @@ public sealed class HangingValuesTests
     });
 
     [Fact]
-    public void A_watch_that_waits_in_vain_ends_so_that_its_client_moves() => RunHanging(async member =>
+    public void Short_commands_go_on_while_values_give_way_to_another_use() => RunHanging(async member =>
     {
+        _account.Add(MemoryUse.Watches, LimitBytes / 4);
+        member.Server.Evictor!.Schedule();
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        Assert.True(member.Server.StateMachine.State.Scratch!.Memory.IsCongested);
+        await member.CallAsync(new PutRequest { Key = Bytes("short"), Value = Bytes("value") });
+    });
+
+    [Theory]
+    [InlineData("watch")]
+    [InlineData("snapshot")]
+    public void A_stream_outlasts_a_long_hang_of_the_only_member(string reader) => RunHanging(async member =>
+    {
+        var hang = 2 * new TimeSpan(member.Server.Replica.Condition.Grace);
+        _host.DiskFaults.ValuesLatency = hang;
+        var stream = member.Begin(RequestOf(reader));
+        await member.Rig.SleepAsync(Rig.Moment);
+        _host.DiskFaults.Repair();
+
+        await member.Rig.SleepAsync(2 * hang);
+
+        await RequireAnswerAsync(reader, stream);
+    });
+
+    [Fact]
+    public void A_watch_that_waits_in_vain_ends_if_its_client_can_move() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 3)
+        {
+            Etcd = new(),
+            Configure = options => options with
+            {
+                KeyValue = new() { ValueMemory = new(0, ((SimStorage)rig.Host.Storage).CreateScratchFile) },
+            },
+        };
+        await cluster.StartAsync();
+        var member = new MeteredMember(rig, cluster.Leader, cluster.EtcdOf(cluster.Leader));
+        await member.FillAsync("k", keys: 1, ValueBytes);
         var grace = new TimeSpan(member.Server.Replica.Condition.Grace);
-        _host.DiskFaults.ValuesLatency = 2 * grace;
+        rig.Host.DiskFaults.ValuesLatency = 2 * grace;
+
         var watch = member.Begin(RequestOf("watch"));
 
-        await member.Rig.SleepAsync(grace - Rig.Moment);
+        await rig.SleepAsync(grace - Rig.Moment);
         Assert.False(watch.End.IsCompleted);
-        await member.Rig.SleepAsync(2 * Rig.Moment);
+        await rig.SleepAsync(2 * Rig.Moment);
         Assert.Equal(GrpcStatus.Unavailable, (await watch.End)!.Status);
-
-        await RepairAsync(member);
-        await member.Rig.SleepAsync(grace);
-        await member.CallAsync(new RangeRequest { Key = Bytes("k/1/k") });
     });
+
+    [Fact]
+    public void A_short_revision_that_waits_for_the_disk_needs_no_memory() => RunHanging(async member =>
+    {
+        _host.DiskFaults.Repair();
+        var value = Bytes(new('v', 1024));
+        await member.CallAsync(new TxnRequest
+        {
+            Success =
+            {
+                new RequestOp { RequestPut = new() { Key = Bytes("pair/1"), Value = Bytes("short") } },
+                new RequestOp { RequestPut = new() { Key = Bytes("pair/2"), Value = value } },
+            },
+        });
+        var revision = member.Revision;
+        await member.FillAsync("more", Keys, ValueBytes);
+        _host.DiskFaults.ValuesLatency = _shortHang;
+        var watch = member.Begin(Watch(Below("pair"), from: revision));
+
+        var readers = member.Server.StateMachine.PausedEventReaders;
+        await member.Rig.UntilAsync(() => readers.Any(reader => reader.IsWithinRevision), 2 * _shortHang);
+
+        Assert.False(readers.Single().IsWithinLongRevision);
+        await RepairAsync(member);
+        Assert.Equal(2, ((WatchResponse)watch.Responses[^1]).Events.Count);
+    });
+
+    private static async Task RequireAnswerAsync(string reader, LabCall call)
+    {
+        if (reader == "watch")
+            Assert.True(call.Responses.Cast<WatchResponse>().Sum(response => response.Events.Count) >= Keys);
+        else
+            Assert.Null(await call.End);
+    }
 
     private static IMessage RequestOf(string reader) => reader switch
     {

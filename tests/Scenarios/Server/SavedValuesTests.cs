@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using RaftKv.Client;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
-using RaftKv.Server;
 using RaftKv.Sim.World;
 using RaftKv.Storage;
 using Xunit;

@@ -4,7 +4,6 @@ using RaftKv.Consensus;
 using RaftKv.Etcd.Protocol;
 using RaftKv.Etcd.Services;
 using RaftKv.KeyValue;
-using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
@@ -83,7 +82,7 @@ internal sealed class SpaceLog
     private static IReadOnlyList<KvEvent> LastChangesOf(KvStateMachine machine)
     {
         var before = machine.Turns.Total;
-        var result = BlockingCheck.Inspect(() => machine.ReadEvents(new KvScan(), machine.Revision));
+        var result = Inspection.Run(() => machine.ReadEvents(new KvScan(), machine.Revision));
         machine.Turns.Add(before - machine.Turns.Total);
         return result.Events!.Changes;
     }

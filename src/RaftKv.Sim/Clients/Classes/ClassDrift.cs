@@ -123,7 +123,13 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
         if (victim.NextStray > 0)
             return;
         if (!World.RunUntil(() => Array.Exists(Members, Differs), _longestPauseOfSurveys + (_timeout * Patience)))
+        {
+            // A version that has begun meanwhile gives all servers the leader's state.
+            if (Members.Select(StrayOf).Distinct().Count() == 1)
+                return;
             World.Fail(Property, "one server has another state, but none notices that");
+        }
+
         var isAnswered = call(true);
         World.Sleep(_timeout * 2);
         Repair();

@@ -49,7 +49,8 @@ internal sealed class KvExecution
     /// <param name="views">Opens views of what the result cannot hold.</param>
     public KvResult Run(KvRequest request, KvLimits limits, long leaseId = 0, KvViews? views = null)
     {
-        if (request.Operation == KvOperation.Get && _state.Store.Find(request.Key) is not { IsCold: true } and var entry)
+        if (request.Operation == KvOperation.Get
+            && _state.Store.Find(request.Key) is not { IsCold: true } and var entry)
             return new KvResult(KvStatus.Ok, entry?.Value) { Revision = _state.Revision };
         if (request.IsOfClass && _state.HasHistory)
             return _state.Class.Run(request) with { Revision = _state.Revision };

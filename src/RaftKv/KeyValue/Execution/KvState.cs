@@ -76,6 +76,8 @@ internal sealed class KvState(KvOptions options, WorkMeter work, ScratchSpace? s
 
     public KvPast Past => new(this);
 
+    public RecentEvents Events => field ??= new();
+
     public KvLeases Leases { get; } = new(work);
 
     public KvAlarms Alarms { get; init; } = new();

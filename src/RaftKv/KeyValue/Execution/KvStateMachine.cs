@@ -188,13 +188,26 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     bool IAppliesInSlices<KvResult>.TryApply(LogIndex index, ReadOnlyMemory<byte> command, out KvResult result)
     {
         result = default;
-        return _options.ValueMemory is not { IsCongested: true } && TryApply(index, command, _coldCommands, out result);
+        return _options.ValueMemory is not { Unwritten.HoldsCommands: true }
+            && TryApply(index, command, _coldCommands, out result);
     }
 
     /// <summary>Begins what a command waits for; <see langword="null"/> if it waits only for its next slice.</summary>
-    internal Task? BeginDiskWait() => _coldCommands.IsWaiting ? _coldCommands.LoadAsync()
-        : _options.ValueMemory is { IsCongested: true } values ? values.Unwritten.WaitAsync()
-        : null;
+    /// <param name="laterCommands">The commands after it. Their values are read in the same go.</param>
+    internal Task? BeginDiskWait(IEnumerable<ReadOnlyMemory<byte>> laterCommands)
+    {
+        if (!_coldCommands.IsWaiting)
+            return _options.ValueMemory?.Unwritten is { HoldsCommands: true } values ? values.WaitAsync() : null;
+        long room = Sizes.EvictedBytes;
+        if (_applying is null)
+        {
+            var few = laterCommands.Take(ColdReads.MostAhead).TakeWhile(next => (room -= next.Length) >= 0);
+            _coldCommands.ReadAhead(
+                few.SelectMany(next => Prefetch.EntriesOf(_state, KvCommandCodec.Decode(next).Request)));
+        }
+
+        return _coldCommands.LoadAsync();
+    }
 
     /// <summary>Whether a reader of a key's value must wait for the disk.</summary>
     internal bool IsCold(KvKey key) =>

@@ -10,27 +10,31 @@ internal static class Prefetch
     private const int MostParts = 8;
 
     /// <returns>False if the command must wait, see <see cref="KvState.TryRead"/>.</returns>
-    public static bool TryRun(KvState state, KvRequest request) => state.Scratch?.Reader is null
-        || state.TryRead((state, request), static at => Run(at.state, at.request), out _);
+    public static bool TryRun(KvState state, KvRequest request) => state.Scratch?.Reader is null || state.TryRead(
+        (state, request),
+        static at => EntriesOf(at.state, at.request).TakeWhile(_ => !at.state.Work.IsSliceOver)
+            .Sum(entry => (long)entry.LiveValue.Length),
+        out _);
 
-    private static int Run(KvState state, KvRequest request)
+    /// <summary>Finds the entries with those values. It reads none, so a compare of a value counts as true.</summary>
+    public static IEnumerable<KvEntry> EntriesOf(KvState state, KvRequest request) =>
+        KeysOf(state, request).Select(state.Store.Find).OfType<KvEntry>();
+
+    private static IEnumerable<KvKey> KeysOf(KvState state, KvRequest request)
     {
         if (request.Transaction is not { } transaction)
-            return Read(state, request);
-        var holds = transaction.Compares.Take(MostParts).All(compare => compare.Range is not null
-            || state.Work.IsSliceOver || KvCondition.Holds(compare, state.Past.Present(state.Store.Find(compare.Key))));
-        return (holds ? transaction.Then : transaction.Else).Take(MostParts).Sum(part => Read(state, part));
+            return KeyOf(request) is { } key ? [key] : [];
+        var compares = transaction.Compares.Take(MostParts).Where(compare => compare.Range is null).ToList();
+        var holds = compares.TrueForAll(compare => compare.Target == KvTarget.Value
+            || KvCondition.Holds(compare, state.Past.Present(state.Store.Find(compare.Key))));
+        var parts = (holds ? transaction.Then : transaction.Else).Take(MostParts);
+        return compares.Where(compare => compare is { Target: KvTarget.Value, Expected: not null })
+            .Select(compare => compare.Key).Concat(parts.Select(KeyOf).OfType<KvKey>());
     }
 
-    /// <returns>The length of the value.</returns>
-    private static int Read(KvState state, KvRequest request) =>
-        !state.Work.IsSliceOver && KeyOfNeededValue(request) is { } key && state.Store.Find(key) is { } entry
-            ? entry.LiveValue.Length
-            : 0;
-
-    private static KvKey? KeyOfNeededValue(KvRequest request) => request switch
+    private static KvKey? KeyOf(KvRequest request) => request switch
     {
-        { Operation: KvOperation.Scan, Range: { KeysOnly: false, CountOnly: false, Revision: 0 } range } => range.Single,
+        { Operation: KvOperation.Scan, Range: { KeysOnly: false, CountOnly: false, Revision: 0 } all } => all.Single,
         { Operation: KvOperation.DeleteRange, ReturnPrevious: true, Range: { } range } => range.Single,
         { Operation: KvOperation.Get or KvOperation.Append or KvOperation.CompareAndSwap } => request.Key,
         { Operation: KvOperation.Put or KvOperation.Delete } when request.KeepValue || request.ReturnPrevious =>

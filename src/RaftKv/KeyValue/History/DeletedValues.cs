@@ -33,6 +33,7 @@ internal sealed class DeletedValues(KvState state)
         if (slots.Count > 0)
             block.ForgetOldStates(slots, state.Scratch);
         block.Adjoin(next);
+        state.Events.Clear();
         Count += slots.Count;
         _end = first;
         return true;

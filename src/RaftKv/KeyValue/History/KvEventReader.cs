@@ -23,6 +23,7 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
     // when a snapshot has replaced the state within a revision.
     private long _returned;
     private long _passed;
+    private long _workInRevision;
 
     public KvScan Range => range;
 
@@ -31,6 +32,9 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
 
     /// <summary>Whether some changes of the revision <see cref="Next"/> have been read, but perhaps not all.</summary>
     public bool IsWithinRevision => _returned > 0;
+
+    /// <summary>Whether that revision alone has filled a slice. Any other one only waits for the disk.</summary>
+    public bool IsWithinLongRevision => IsWithinRevision && _workInRevision >= machine.Turns.SliceWork;
 
     /// <summary>Whether the last read has ended because the next change is on the disk.</summary>
     public bool WaitsForDisk => _number != 0;
@@ -75,6 +79,7 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
         var budget = machine.State.Work.Budget;
         var beganWithinRevision = IsWithinRevision;
         var workBeforeRevision = budget.Total;
+        var earlierWork = beganWithinRevision ? _workInRevision : 0;
         long bytes = 0;
         while (_records is not null)
         {
@@ -85,7 +90,8 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
             }
 
             if (!IsWithinRevision)
-                workBeforeRevision = budget.Total;
+                (workBeforeRevision, earlierWork) = (budget.Total, 0);
+            _workInRevision = earlierWork + budget.Total - workBeforeRevision;
             var ends = IsWithinRevision
                 ? budget.IsSliceOver && budget.Total - workBeforeRevision >= budget.SliceWork
                 : budget.IsSliceOver || bytes > mostBytes || beganWithinRevision;
@@ -129,7 +135,8 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
     private KvEvent? ReadRecord()
     {
         var state = machine.State;
-        if (!range.Contains(state.History.Read(_number).KeyBytes))
+        var change = state.Events.Find(_number, previous);
+        if (!range.Contains(change is null ? state.History.Read(_number).KeyBytes : change.Key.Span))
             return null;
         if (_passed < _returned)
         {
@@ -138,7 +145,10 @@ internal sealed class KvEventReader(KvStateMachine machine, KvScan range, long r
         }
 
         state.Work.Visit(EventWork);
-        var change = state.Past.EventOf(_number, previous);
+        if (change is null)
+            state.Events.Add(_number, previous, change = state.Past.EventOf(_number, previous));
+        else
+            state.Work.Copy(BytesOf(change));
         Next = change.Revision;
         _returned = ++_passed;
         return change;

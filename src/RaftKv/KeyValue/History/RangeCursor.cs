@@ -19,6 +19,9 @@ internal sealed class RangeCursor(KvState state, KvScan range, long position)
     private long _changes = -1;
     private bool _repeats;
 
+    // It doubles with each missed value, so a short read loads little that it does not need.
+    private int _readAhead;
+
     /// <summary>Whether to stop at deleted keys even if nothing has changed since the position.</summary>
     public bool VisitsDeleted { get; init; }
 
@@ -64,6 +67,13 @@ internal sealed class RangeCursor(KvState state, KvScan range, long position)
         if (state.TryRead((keys: this, argument, step), static at => at.step(at.keys, at.argument), out result))
             return true;
         _repeats = true;
+        if (_single is null && state.Scratch!.Reader is { } reader && reader.HasMissed(Entry))
+        {
+            var next = state.Store.InKeyOrder(Entry.Key.Next).TakeWhile(entry => range.Reaches(entry.KeyBytes));
+            reader.ReadAhead(next.Take(_readAhead));
+            _readAhead = Math.Min((2 * _readAhead) + 1, ColdReads.MostAhead);
+        }
+
         return false;
     }
 

@@ -127,6 +127,9 @@ internal sealed class KvEntry
         Lease = Lease,
     };
 
+    /// <summary>The value, if it may move to the disk.</summary>
+    public MovableBytes? Movable => _separate as MovableBytes;
+
     /// <summary>Whether a reader of the value must wait for the disk.</summary>
     public bool IsCold => Movable is { IsCold: true };
 
@@ -140,8 +143,6 @@ internal sealed class KvEntry
     private bool IsInline => _separate is null;
 
     private int InlineCapacity => _bytes.Length - _keyLength;
-
-    private MovableBytes? Movable => _separate as MovableBytes;
 
     /// <summary>The array of a separate value that cannot move.</summary>
     private byte[] Buffer => (byte[])_separate!;
@@ -171,7 +172,11 @@ internal sealed class KvEntry
     public void Put(ReadOnlySpan<byte> value, ReadOnlyMemory<byte> command = default, ScratchSpace? space = null)
     {
         Drop();
-        if (MayMove && (space?.Saved?.TryLeave(value) ?? MovableBytes.TryShare(space, command, value)) is { } shared)
+        if (MayMove && space?.Saved?.TryLeave(value) is { } saved)
+        {
+            SetSeparate(saved, value.Length, saved.Checksum);
+        }
+        else if (MayMove && MovableBytes.TryShare(space, command, value) is { } shared)
         {
             SetSeparate(shared, value.Length, HashOfBlocks(value, from: 0));
         }
@@ -306,7 +311,7 @@ internal sealed class KvEntry
         length > SmallBytes ? length : (length + ArrayAlignment - 1) & -ArrayAlignment;
 
     /// <summary>Sums the hashes of a value's blocks from an offset on. The last block is never full.</summary>
-    private static ulong HashOfBlocks(ReadOnlySpan<byte> value, int from)
+    public static ulong HashOfBlocks(ReadOnlySpan<byte> value, int from)
     {
         ulong sum = 0;
         for (; value.Length - from >= BlockBytes; from += BlockBytes)

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using RaftKv.Consensus;
+using RaftKv.Scheduling;
 
 namespace RaftKv.KeyValue;
 
@@ -109,7 +110,7 @@ internal sealed class KvSnapshotCut : IOptionalCut, IPausingCut
             return WriteNext(writer);
     }
 
-    Task IPausingCut.WaitAsync() => _cold.IsWaiting ? _cold.LoadAsync() : Task.CompletedTask;
+    Task IPausingCut.WaitAsync() => _cold.LoadAsync();
 
     public void Confirm() => _state.Unsaved.EndOptional(isSaved: true);
 

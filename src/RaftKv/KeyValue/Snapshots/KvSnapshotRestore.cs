@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Buffers.Binary;
 using RaftKv.Consensus;
 using RaftKv.Platform;
+using RaftKv.Scheduling;
 
 namespace RaftKv.KeyValue;
 
@@ -10,7 +11,7 @@ namespace RaftKv.KeyValue;
 /// <param name="reservedBytes">The memory that the account holds for the new state already.</param>
 /// <param name="replace">Gets the complete state.</param>
 internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, Action<KvState> replace)
-    : ISnapshotRestore, IPausingRestore, ILazyRestore
+    : ISnapshotRestore, ILazyRestore
 {
     private readonly ArrayBufferWriter<byte> _block = new();
     private readonly KvSnapshotReader _reader = new(options);
@@ -41,11 +42,9 @@ internal sealed class KvSnapshotRestore(KvOptions options, long reservedBytes, A
     /// <summary>Frees the memory and the scratch file of a restore that will not be completed.</summary>
     public void Abandon() => _reader.State.Close();
 
-    /// <summary>Waits until the scratch file has caught up.</summary>
     public async Task WaitAsync()
     {
-        if (_cold.IsWaiting)
-            await _cold.LoadAsync();
+        await _cold.LoadAsync();
         while (options.ValueMemory is { IsCongested: true } values)
             await values.Unwritten.WaitAsync();
     }

@@ -13,12 +13,22 @@ namespace RaftKv.KeyValue;
 /// </remarks>
 internal sealed class ColdReads
 {
+    /// <summary>The most values that a load reads beside the missed one.</summary>
+    public const int MostAhead = 31;
+
     private readonly List<(MovableBytes Source, ArraySegment<byte> Bytes)> _held = [];
+
+    // What the next load also reads, and what the last one has.
+    private readonly List<MovableBytes> _wanted = [];
+    private readonly List<(MovableBytes Source, ArraySegment<byte> Bytes)> _ahead = [];
     private (MovableBytes Source, bool IsKept)? _missed;
     private bool _hasSucceeded;
 
     /// <summary>Whether an attempt has missed bytes, so that all others fail until <see cref="LoadAsync"/>.</summary>
     public bool IsWaiting => _missed is not null;
+
+    /// <summary>Whether the missed bytes will return to the memory for all readers.</summary>
+    public bool WillShare => _missed is { IsKept: true, Source.Space.Memory.IsCongested: false };
 
     /// <summary>Whether an attempt is running.</summary>
     public bool IsTrying { get; private set; }
@@ -54,32 +64,61 @@ internal sealed class ColdReads
         }
     }
 
-    /// <summary>Reads the missed bytes off the loop.</summary>
+    /// <summary>Reads the missed bytes off the loop, if there are any.</summary>
     /// <exception cref="IOException">The disk has failed.</exception>
     public async Task LoadAsync()
     {
-        var (source, isKept) = _missed!.Value;
-        if (await source.LoadAsync(isKept) is { } bytes)
-            _held.Add((source, bytes));
-        _missed = null;
-    }
-
-    /// <summary>The bytes that the last step has read; <see langword="null"/> if these are not among them.</summary>
-    public ArraySegment<byte>? Find(MovableBytes source)
-    {
-        foreach (var held in _held)
+        if (_missed is not { } missed)
+            return;
+        var load = missed.Source.LoadAsync(missed.IsKept);
+        var further = _wanted.ConvertAll(source => (Source: source, Load: source.LoadAsync(isKept: false)));
+        _wanted.Clear();
+        _ahead.Clear();
+        var bytes = await load;
+        foreach (var (source, next) in further)
         {
-            if (held.Source == source)
-                return held.Bytes;
+            if (await next is { } ahead)
+                _ahead.Add((source, ahead));
         }
 
-        return null;
+        // A caller that has given up may have asked again.
+        if (_missed != missed)
+            return;
+        _missed = null;
+        if (bytes is not null)
+            _held.Add((missed.Source, bytes.Value));
     }
+
+    /// <summary>
+    /// Lets the next load also read the cold ones among the values that the next steps will need, up to a small size.
+    /// That saves each of them a change of threads.
+    /// </summary>
+    public void ReadAhead(IEnumerable<KvEntry> entries)
+    {
+        if (_missed is not { Source: var missed })
+            return;
+        _wanted.Clear();
+        long room = missed.Space.Memory.Sizes.EvictedBytes;
+        foreach (var entry in entries.Take(MostAhead))
+        {
+            if (entry.Movable is not { IsCold: true } value || value == missed)
+                continue;
+            if ((room -= value.Length) < 0)
+                return;
+            _wanted.Add(value);
+        }
+    }
+
+    /// <summary>Whether the missed bytes are the present value of an entry.</summary>
+    public bool HasMissed(KvEntry entry) => _missed is { } missed && missed.Source == entry.Movable;
+
+    /// <summary>The bytes if the last step or the last load has read them; else <see langword="null"/>.</summary>
+    public ArraySegment<byte>? Find(MovableBytes source) => Find(_held, source) ?? Find(_ahead, source);
 
     /// <summary>Keeps the bytes that an attempt has read.</summary>
     public void Hold(MovableBytes source, ArraySegment<byte> bytes)
     {
-        if (IsTrying && Find(source) is null)
+        if (IsTrying && Find(_held, source) is null)
             _held.Add((source, bytes));
     }
 
@@ -91,6 +130,17 @@ internal sealed class ColdReads
     {
         _missed = (source, isKept);
         throw new MissException();
+    }
+
+    private static ArraySegment<byte>? Find(List<(MovableBytes, ArraySegment<byte>)> loaded, MovableBytes wanted)
+    {
+        foreach (var (source, bytes) in loaded)
+        {
+            if (source == wanted)
+                return bytes;
+        }
+
+        return null;
     }
 
     /// <summary>See <see cref="Enter"/>.</summary>

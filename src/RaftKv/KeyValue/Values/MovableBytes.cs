@@ -53,7 +53,7 @@ internal sealed class MovableBytes
     }
 
     private MovableBytes(ScratchSpace space, int extent, ReadOnlySpan<byte> bytes) =>
-        (_space, _extent, _length, _checksum) = (space, extent, bytes.Length, XxHash3.HashToUInt64(bytes));
+        (_space, _extent, _length, _checksum) = (space, extent, bytes.Length, ChecksumOf(bytes, extent));
 
     public int Length => _length;
 
@@ -67,6 +67,9 @@ internal sealed class MovableBytes
 
     /// <summary>Whether the bytes are among the <see cref="SavedValues"/>.</summary>
     public bool IsSaved => _extent < 0;
+
+    /// <summary>While they are, this is also the hash that their entry needs. So a start hashes them once.</summary>
+    public ulong Checksum => _checksum;
 
     /// <summary>Whether the bytes count as memory, and must be written before they can leave it.</summary>
     private bool IsUnwritten => _node is not null && _extent is null && !_space.IsClosed && !_space.Memory.Discards;
@@ -90,7 +93,7 @@ internal sealed class MovableBytes
     public static MovableBytes Saved(ScratchSpace space, int number, ReadOnlySpan<byte> bytes) =>
         new(space, ~number, bytes);
 
-    /// <summary>Writes values of one store off the loop, and frees their memory. They stay readable meanwhile.</summary>
+    /// <summary>Writes values of one store off the loop, and then frees their memory.</summary>
     /// <exception cref="IOException">The disk has failed or is full. The remaining values stay.</exception>
     public static async Task MoveToDiskAsync(ScratchSpace space, IEnumerable<MovableBytes> leaving)
     {
@@ -217,6 +220,9 @@ internal sealed class MovableBytes
             Uncount();
     }
 
+    private static ulong ChecksumOf(ReadOnlySpan<byte> bytes, int extent) =>
+        extent < 0 ? KvEntry.HashOfBlocks(bytes, from: 0) : XxHash3.HashToUInt64(bytes);
+
     private ArraySegment<byte> Get(bool isKept)
     {
         var bytes = _bytes is not null ? new(_bytes, _start, _length) : _space.Reader?.Find(this) ?? ReadFile(isKept);
@@ -301,7 +307,7 @@ internal sealed class MovableBytes
 
     private void Verify(ReadOnlySpan<byte> bytes, int extent)
     {
-        if (XxHash3.HashToUInt64(bytes) != _checksum)
+        if (ChecksumOf(bytes, extent) != _checksum)
             throw new IOException($"{_space.NameOf(extent)}: the disk returned other bytes than were written.");
     }
 }

@@ -70,7 +70,8 @@ internal sealed class SavedValues : IDisposable
             });
             foreach (var (position, place) in batch.Index())
                 place.Value.LeaveSnapshot(values[position]);
-            await _space.Memory.Unwritten.WaitAsync();
+            while (_space.Memory.IsCongested)
+                await _space.Memory.Unwritten.WaitAsync();
         }
 
         Dispose();

@@ -8,33 +8,48 @@ namespace RaftKv.KeyValue;
 /// </summary>
 internal sealed class UnwrittenValues(ValueMemory memory)
 {
-    /// <summary>Commands wait while the queue has more than so many batches.</summary>
+    /// <summary>A queue of more batches is congested.</summary>
     private const int MostBatches = 16;
 
     private readonly LinkedList<MovableBytes> _queue = [];
     private long _bytes;
     private bool _isWriting;
+
+    // The bytes that commands may still add to a congested queue.
+    private long _credit;
     private TaskCompletionSource? _relief;
     private ExceptionDispatchInfo? _failure;
 
     /// <summary>Whether a write has found the disk full, so that none is tried before <see cref="ReturnTo"/>.</summary>
     public bool IsDiskFull { get; private set; }
 
+    /// <summary>Whether the last write has found the disk full, although the next one may be under way.</summary>
+    public bool HasLackedRoom { get; private set; }
+
     /// <summary>The memory that will be free soon, unless the disk hangs.</summary>
     public long LeavingBytes => IsDiskFull ? 0 : _bytes;
 
-    /// <summary>Whether so much waits for the disk that no store may add to it.</summary>
+    /// <summary>Whether so much waits for the disk that reads and restores must add nothing.</summary>
     public bool IsCongested => LeavingBytes > MostBytes;
+
+    /// <summary>
+    /// Whether commands must wait. A congestion that another use of the memory has caused does not stop them: they may
+    /// add half as much as the disk takes.
+    /// </summary>
+    public bool HoldsCommands => IsCongested && _credit < 0;
 
     /// <summary>Whether <see cref="WriteNextAsync"/> has something to do.</summary>
     public bool AreDue => _failure is not null || (_queue.Count > 0 && !IsDiskFull && !_isWriting);
 
     private long MostBytes => Math.Min(memory.Account.Policy.UnwrittenValueBytes, MostBatches * memory.BatchBytes);
 
-    /// <summary>Waits until <see cref="IsCongested"/> has ended. It may begin again at once.</summary>
+    /// <summary>Waits until a batch is written, or <see cref="IsCongested"/> has ended.</summary>
     public Task WaitAsync() => IsCongested
         ? (_relief ??= new(TaskCreationOptions.RunContinuationsAsynchronously)).Task
         : Task.CompletedTask;
+
+    /// <summary>Notes that bytes have entered the memory.</summary>
+    public void NoteGrowth(int bytes) => _credit = IsCongested ? _credit - bytes : 0;
 
     public void Add(LinkedListNode<MovableBytes> value)
     {
@@ -73,12 +88,16 @@ internal sealed class UnwrittenValues(ValueMemory memory)
         _isWriting = true;
         try
         {
-            foreach (var ofStore in NextBatch().GroupBy(value => value.Space))
+            var batch = NextBatch();
+            foreach (var ofStore in batch.GroupBy(value => value.Space))
                 await MovableBytes.MoveToDiskAsync(ofStore.Key, ofStore);
+            HasLackedRoom = false;
+            _credit = Math.Min(_credit, 0) + (batch.Sum(value => (long)value.Length) / 2);
+            Relieve();
         }
         catch (IOException failure) when (memory.IsLackOfRoom(failure))
         {
-            IsDiskFull = true;
+            IsDiskFull = HasLackedRoom = true;
             Count(0);
         }
         catch (IOException failure)
@@ -108,9 +127,13 @@ internal sealed class UnwrittenValues(ValueMemory memory)
     {
         _bytes += addedBytes;
         memory.Account.OverdueValueBytes = Math.Max(0, LeavingBytes - memory.Account.Policy.UnwrittenValueBytes);
-        if (IsCongested || _relief is not { } relief)
-            return;
+        if (!IsCongested)
+            Relieve();
+    }
+
+    private void Relieve()
+    {
+        _relief?.SetResult();
         _relief = null;
-        relief.SetResult();
     }
 }

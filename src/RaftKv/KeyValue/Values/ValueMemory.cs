@@ -75,7 +75,8 @@ public sealed class ValueMemory(
     internal Func<IOException, bool> IsLackOfRoom { get; set; } = static _ => false;
 
     /// <summary>Whether the values without room on the disk take so much memory that no store may grow.</summary>
-    internal bool IsOverflowing => Unwritten.IsDiskFull && Bytes - CapacityBytes > Account.Policy.UnwrittenValueBytes;
+    internal bool IsOverflowing =>
+        Unwritten.HasLackedRoom && Bytes - CapacityBytes > Account.Policy.UnwrittenValueBytes;
 
     private long StayingBytes => Bytes - Unwritten.LeavingBytes;
 
@@ -98,6 +99,7 @@ public sealed class ValueMemory(
     {
         Bytes += bytes;
         Account.Add(MemoryUse.Values, bytes);
+        Unwritten.NoteGrowth(bytes);
         if (leavesFirst)
             _inMemory.AddFirst(added);
         else

@@ -56,7 +56,7 @@ internal sealed class StoreOwner(
 
     public bool IsLeftBehind(NodeId member) => heaps.IsLeftBehind(member);
 
-    public Task? BeginDiskWait() => machine.BeginDiskWait();
+    public Task? BeginDiskWait(IEnumerable<ReadOnlyMemory<byte>> laterCommands) => machine.BeginDiskWait(laterCommands);
 
     public void RetryScratch() => options.ValueMemory?.Retry();
 

@@ -84,7 +84,7 @@ internal sealed class DiskReclaimer : IDisposable
             values ??= new DeletedValues(_machine.State);
             if (_replica.Snapshots.IsSaving)
                 await _replica.NextTurn.WaitAsync();
-            else if (!TryStep(values, cold) || !await _reads.Loads.TryLoadAsync(cold, client: null, stateEnds))
+            else if (!await TryStepAsync(values, cold))
                 return values.Count > 0;
         }
 
@@ -103,8 +103,9 @@ internal sealed class DiskReclaimer : IDisposable
     {
         if (_machine.State.Scratch?.Saved is not { } saved)
             return;
-        _replica.Background.Run(async _ =>
+        _replica.Background.Run(async stopping =>
         {
+            await WaitUntilCaughtUpAsync(stopping);
             await saved.LoadAllAsync();
             await _replica.Storage.MaintainAsync();
         });
@@ -112,14 +113,33 @@ internal sealed class DiskReclaimer : IDisposable
 
     public void Dispose() => _readersTimer?.Dispose();
 
-    private bool TryStep(DeletedValues values, ColdReads cold)
+    /// <summary>Leaves the processor to the replay of the log, for an election timeout at most.</summary>
+    private async Task WaitUntilCaughtUpAsync(CancellationToken stopping)
     {
-        using var slice = _machine.Turns.LongReads.BeginSlice();
-        using var scope = cold.Enter(_machine.State);
+        var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var timeout = _replica.Raft.Options.ElectionTimeout;
+        using var timer = _time.CreateTimer(_ => End(), null, timeout, Timeout.InfiniteTimeSpan);
+        using var onStop = stopping.Register(End);
+        _replica.Condition.CaughtUp += End;
+        if (!_replica.Condition.HasServed)
+            await ended.Task;
+
+        void End() => ended.TrySetResult();
+    }
+
+    private async ValueTask<bool> TryStepAsync(DeletedValues values, ColdReads cold)
+    {
         try
         {
-            var hasStepped = values.Step();
-            _machine.MeasureHistoryAgain();
+            bool hasStepped;
+            using (_machine.Turns.LongReads.BeginSlice())
+            using (cold.Enter(_machine.State))
+            {
+                hasStepped = values.Step();
+                _machine.MeasureHistoryAgain();
+            }
+
+            await cold.LoadAsync();
             return hasStepped;
         }
         catch (IOException fault)

@@ -1,4 +1,5 @@
 using RaftKv.KeyValue;
+using RaftKv.Scheduling;
 
 namespace RaftKv.Server;
 
@@ -6,23 +7,29 @@ namespace RaftKv.Server;
 internal sealed class EventPage(
     KvStateMachine machine, KvEventReader reader, ReadScope scope, LiveSettings settings, int maxBodyBytes)
 {
+    private const int FewChanges = 8;
+
     private readonly List<KvEvent> _changes = [];
     private long _bytes;
 
     /// <summary>The revision up to which the range has no changes. The reader may have passed some.</summary>
     public long QuietThrough => (_changes.Count > 0 ? _changes[0].Revision : reader.Next) - 1;
 
+    /// <summary>A short page waits for the disk, because a round trip for each change would take longer.</summary>
+    private bool IsComplete => _changes.Count > 0 && !reader.IsWithinRevision
+        && (!reader.WaitsForDisk || _changes.Count >= FewChanges || _bytes >= MemoryAccount.SmallBytes);
+
     /// <summary>Reads further changes.</summary>
     /// <returns>The reply; <see langword="null"/> if it has no change yet, or only a part of a revision.</returns>
     public KvReply? ReadSlice()
     {
         if (reader.Refusal is { } refusal)
-            return new KvReply(refusal);
+            return _changes.Count > 0 && !reader.IsWithinRevision ? ToReply() : new KvReply(refusal);
         using (machine.Turns.Watches.BeginSlice())
         using (scope.Cold.Enter(machine.State))
             _bytes += reader.Read(_changes, settings.Limits.MaxScanBytes);
-        if (!reader.IsWithinRevision)
-            return _changes.Count > 0 ? ToReply() : null;
+        if (!reader.IsWithinLongRevision)
+            return IsComplete ? ToReply() : null;
         var memory = _bytes + (KvEvent.ObjectsBytes * _changes.Count);
         var mostMemory = scope.MostEventBytes;
         if (memory > mostMemory)

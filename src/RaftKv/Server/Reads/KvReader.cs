@@ -49,7 +49,7 @@ internal sealed class KvReader(IReplica replica, KvStateMachine machine, ReadGat
                 result = machine.BeginQuery(command.Request, out paused);
             if (paused is null)
                 return ReplyTo(command, result);
-            if (!_cold.IsWaiting || restarts == MostRestarts)
+            if (!_cold.WillShare || restarts == MostRestarts)
                 return await FinishAsync(command, paused, client);
             // The bytes come into the memory for values. So the read holds nothing meanwhile, and needs no permit.
             paused.Slices.Release();

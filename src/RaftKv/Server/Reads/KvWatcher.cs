@@ -39,7 +39,7 @@ internal sealed class KvWatcher(
             if (page.ReadSlice() is { } reply)
                 return reply;
             // A revision of several slices waits for the connection's other long replies, and holds nothing meanwhile.
-            if (reader.IsWithinRevision && client?.EnterReplyQueue() is { } front)
+            if (reader.IsWithinLongRevision && client?.EnterReplyQueue() is { } front)
             {
                 page.Rewind();
                 await front;

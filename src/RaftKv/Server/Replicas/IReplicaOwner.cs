@@ -22,7 +22,7 @@ internal interface IReplicaOwner
     bool IsWorkerBusy => false;
 
     /// <summary>Begins what a paused command needs of the disk; <see langword="null"/>: nothing.</summary>
-    Task? BeginDiskWait() => null;
+    Task? BeginDiskWait(IEnumerable<ReadOnlyMemory<byte>> laterCommands) => null;
 
     /// <summary>Names the call of the user's code behind which reads wait; <see langword="null"/>: none.</summary>
     string? WhyReadsWait => null;

@@ -105,7 +105,7 @@ internal sealed class ReplicaApplier<TResult>(
         // The end of a batch asks for a turn itself.
         if (machine.RunsOffLoop)
             return;
-        if (replica.Owner.BeginDiskWait() is { } wait)
+        if (replica.Owner.BeginDiskWait(LaterCommands()) is { } wait)
         {
             _waitsForDisk = true;
             replica.Background.Run(_ => wait, then: OnDisk);
@@ -118,6 +118,15 @@ internal sealed class ReplicaApplier<TResult>(
         {
             _waitsForBudget = true;
             Share.WhenBudget(OnBudget);
+        }
+    }
+
+    private IEnumerable<ReadOnlyMemory<byte>> LaterCommands()
+    {
+        for (var index = Applied.Next.Next; index <= raft.CommitIndex; index = index.Next)
+        {
+            if (raft.Log[index] is { Kind: EntryKind.Command } entry)
+                yield return entry.Data;
         }
     }
 

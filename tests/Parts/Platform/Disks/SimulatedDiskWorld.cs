@@ -20,7 +20,7 @@ internal sealed class SimulatedDiskWorld : DiskWorld
     }
 
     public override IScratchFile CreateScratchFile() =>
-        new SimScratchFile(_volume, new Decisions(1).Stream(Concern.Disk));
+        new SimScratchFile(_volume, new Decisions(1).Stream(Concern.Disk), _disk!.ValuesThread);
 
     public override void Fail(DiskError error)
     {

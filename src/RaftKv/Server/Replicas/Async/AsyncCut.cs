@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using RaftKv.Consensus;
+using RaftKv.Scheduling;
 
 namespace RaftKv.Server;
 

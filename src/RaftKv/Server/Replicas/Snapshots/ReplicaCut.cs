@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Buffers.Binary;
 using RaftKv.Consensus;
+using RaftKv.Scheduling;
 using RaftKv.Storage;
 
 namespace RaftKv.Server;

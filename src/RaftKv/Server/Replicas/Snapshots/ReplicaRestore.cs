@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using RaftKv.Consensus;
+using RaftKv.Scheduling;
 using RaftKv.Storage;
 
 namespace RaftKv.Server;
@@ -14,7 +15,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
 {
     private readonly MarkedRestore? _state = state is null ? null : new(state);
     private readonly AsyncRestore? _async = state as AsyncRestore;
-    private readonly IPausingRestore? _pausing = state as IPausingRestore;
+    private readonly ILazyRestore? _lazy = state as ILazyRestore;
     private byte[] _head = new byte[ReplicaCut.LengthBytes];
     private Queue<SnapshotFile>? _lentFiles;
     private int _read;
@@ -38,7 +39,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     /// <summary>Lets the state leave parts in the files that will be read, if it wants to.</summary>
     public void Offer(SnapshotChain chain)
     {
-        if (state is ILazyRestore lazy && lazy.TryBeLazy(chain.StreamBytes))
+        if (_lazy?.TryBeLazy(chain.StreamBytes) == true)
             _lentFiles = new(chain.Files);
     }
 
@@ -59,7 +60,7 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
                 && !ConfigurationCodec.TryDecode(encoded, out _configuration))
                 throw Malformed($"has an invalid configuration: {ConfigurationCodec.Problem(encoded)}");
             else if (_lentFiles?.Dequeue().Lend() is { } loan)
-                ((ILazyRestore)state!).BeginFile(loan, _head.Length, loan);
+                _lazy!.BeginFile(loan, _head.Length, loan);
         }
 
         if (!bytes.IsEmpty)
@@ -100,8 +101,8 @@ internal sealed class ReplicaRestore(ISnapshotRestore? state, Action? completed 
     {
         try
         {
-            if (_pausing is not null)
-                await _pausing.WaitAsync();
+            if (_lazy is not null)
+                await _lazy.WaitAsync();
         }
         catch (IOException failure)
         {

@@ -1,11 +1,14 @@
 using RaftKv.Platform;
 
-namespace RaftKv.Consensus;
+namespace RaftKv.Scheduling;
 
-/// <summary>A restore whose state can leave parts in the files of its snapshot, and read them later.</summary>
+/// <summary>A restore whose state can leave parts on the disk: in its snapshot, or in a scratch file.</summary>
 internal interface ILazyRestore
 {
-    /// <summary>Whether to do so with files of this length. Ask before the first read.</summary>
+    /// <summary>Waits until the scratch file has caught up. Await it between two chunks.</summary>
+    Task WaitAsync();
+
+    /// <summary>Whether to leave parts in files of this length. Ask before the first read.</summary>
     bool TryBeLazy(long bytes);
 
     /// <summary>Says where the next bytes come from.</summary>

@@ -1,6 +1,7 @@
 using System.Buffers;
+using RaftKv.Consensus;
 
-namespace RaftKv.Consensus;
+namespace RaftKv.Scheduling;
 
 /// <summary>A cut that lets the loop go on while it waits for its next piece.</summary>
 internal interface IPausingCut

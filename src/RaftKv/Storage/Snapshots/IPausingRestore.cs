@@ -1,4 +1,4 @@
-namespace RaftKv.Consensus;
+namespace RaftKv.Storage;
 
 /// <summary>A restore that may have to wait between two chunks.</summary>
 internal interface IPausingRestore
