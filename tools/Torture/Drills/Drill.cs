@@ -24,6 +24,9 @@ internal sealed record Drill(string Name, Func<DrillRun, Task> FaultAsync)
     /// <summary>The TTL of the short locks and leases, in seconds.</summary>
     public int ShortTtl { get; init; } = 8;
 
+    /// <summary>The heap of each member of RaftKv, in MiB; 0: no limit.</summary>
+    public int HeapMegabytes { get; init; }
+
     public Drill AtLeader(string name) => this with { Name = name, MeetsLeader = true, IsSteady = false };
 }
 

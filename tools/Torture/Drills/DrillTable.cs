@@ -18,6 +18,13 @@ internal static class DrillTable
         PrepareAsync = run => WriteAsync(run, 5 * Megabyte, valueBytes: 10_000),
     };
 
+    private static readonly Drill _largeStore = _hangingDisk with
+    {
+        Name = "hanging-disk-large-follower",
+        HeapMegabytes = 128,
+        PrepareAsync = run => WriteAsync(run, 64 * Megabyte, valueBytes: 500_000),
+    };
+
     public static IReadOnlyList<Drill> All { get; } =
     [
         new("start-follower", run => run.SleepAsync(8))
@@ -46,6 +53,8 @@ internal static class DrillTable
         new("lost-majority", LoseMajorityAsync),
         _hangingDisk,
         _hangingDisk.AtLeader("hanging-disk-leader"),
+        _largeStore,
+        _largeStore.AtLeader("hanging-disk-large-leader"),
         new("full-disk-follower", FillAsync) { Needs = Equipment.Disk },
         new("compaction-follower", CompactAndRestartAsync) { IsSteady = true },
         new("certificates", RenewAsync) { Needs = Equipment.Certificates, PrepareAsync = ShortenCertificateAsync },

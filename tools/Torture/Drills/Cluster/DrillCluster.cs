@@ -49,6 +49,8 @@ internal sealed class DrillCluster : IDisposable
     /// <summary>The options for a client in this process; <see langword="null"/> without TLS.</summary>
     public SslClientAuthenticationOptions? Tls => _certificates?.ForObserver();
 
+    private KeyValuePair<string, string> HeapLimit => new("DOTNET_GCHeapHardLimit", $"{_drill.HeapMegabytes << 20:x}");
+
     public async Task StartAsync()
     {
         if (_disk is not null)
@@ -66,7 +68,7 @@ internal sealed class DrillCluster : IDisposable
                 .. Program.Server, .. member.EtcdFlags(Members), .. _certificates?.MemberFlags ?? [],
                 "--election-timeout", $"{timeoutMs}", "--heartbeat-interval", $"{Math.Min(100, timeoutMs / 5)}",
             ],
-            DrillRun.Variables,
+            _drill.HeapMegabytes > 0 ? [.. DrillRun.Variables, HeapLimit] : DrillRun.Variables,
             line => File.AppendAllLines(log, [line]));
     }
 
