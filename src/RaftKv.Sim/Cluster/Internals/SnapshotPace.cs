@@ -17,6 +17,9 @@ internal sealed class SnapshotPace(Machine machine, KvServer server)
     private SnapshotId _lastCut;
     private long _bytes;
 
+    /// <summary>The smallest state since the last snapshot. A state that grows must not put the next one off.</summary>
+    private long _leastStateBytes = long.MaxValue;
+
     /// <summary>The entries in a row at which the size of the state was no reason to wait.</summary>
     private long _entries;
 
@@ -32,7 +35,7 @@ internal sealed class SnapshotPace(Machine machine, KvServer server)
         if (mayWait || replica.Snapshots.LastCut != _lastCut)
         {
             _lastCut = replica.Snapshots.LastCut;
-            _bytes = _entries = 0;
+            (_bytes, _entries, _leastStateBytes) = (0, 0, long.MaxValue);
             return;
         }
 
@@ -46,7 +49,8 @@ internal sealed class SnapshotPace(Machine machine, KvServer server)
         }
 
         _bytes += entry.Data.Length;
-        var isWorthSaving = _bytes * 100 >= server.StateMachine.StateBytes * options.SnapshotLogPercent;
+        _leastStateBytes = Math.Min(_leastStateBytes, server.StateMachine.StateBytes);
+        var isWorthSaving = _bytes * 100 >= _leastStateBytes * options.SnapshotLogPercent;
         _entries = isWorthSaving ? _entries + 1 : 0;
     }
 

@@ -131,19 +131,28 @@ public sealed class LateMemberTests
         var compaction = new CompactionRequest { Revision = await lab.PutAsync("other") };
         Assert.Null(await lab.ErrorOfAsync(lab.Leader, compaction));
         await lab.SleepAsync(2.3);
-        Assert.Equal(KvStatus.Ok, await PollAsync());
+        Assert.Equal(KvStatus.Ok, (await PollAsync(lab, from)).Status);
 
         await lab.UntilAsync(() => lab.Sick.StateMachine.OldestRevision > from, 1);
 
-        Assert.Equal(KvStatus.Ok, await PollAsync());
+        Assert.Equal(KvStatus.Ok, (await PollAsync(lab, from)).Status);
         await lab.SleepAsync(2);
-        Assert.Equal(KvStatus.Rejected, await PollAsync());
+        Assert.Equal(KvStatus.Rejected, (await PollAsync(lab, from)).Status);
+    });
 
-        Task<KvStatus> PollAsync() => LabCluster.OnAsync(lab.Sick, async () =>
-        {
-            var poll = KvRequest.Watch(KvScan.Of("k"), from, TimeSpan.FromMilliseconds(1));
-            return (await lab.Sick.ExecuteAsync(LabCluster.Command(poll))).Status;
-        });
+    [Fact]
+    public void A_change_between_two_polls_reaches_the_watch() => SickLab.Run(async lab =>
+    {
+        var from = await lab.PutAsync("other") + 1;
+        await lab.SleepAsync(0.5);
+        lab.Hold(lab.Sick, seconds: 3);
+        var changed = await lab.PutAsync("k");
+        await lab.SleepAsync(2.3);
+        Assert.Empty((await PollAsync(lab, from)).Events!.Changes);
+
+        await lab.UntilAsync(() => lab.Sick.StateMachine.Revision >= changed, 1);
+
+        Assert.Equal(changed, Assert.Single((await PollAsync(lab, from)).Events!.Changes).Revision);
     });
 
     [Fact]
@@ -200,4 +209,10 @@ public sealed class LateMemberTests
 
     private static WatchRequest Watch(string key, long from = 0) =>
         new() { CreateRequest = new() { Key = Bytes(key), StartRevision = from } };
+
+    private static Task<KvResult> PollAsync(SickLab lab, long from) => LabCluster.OnAsync(lab.Sick, async () =>
+    {
+        var poll = KvRequest.Watch(KvScan.Of("k"), from, TimeSpan.FromMilliseconds(1));
+        return (await lab.Sick.ExecuteAsync(LabCluster.Command(poll))).Result;
+    });
 }
