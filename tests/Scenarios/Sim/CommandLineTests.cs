@@ -109,7 +109,7 @@ public sealed class CommandLineTests
 
     [Theory]
     [InlineData("7..7", "PASSED: 1 seed, no property violated.", "Simulated Faults Reached Took")]
-    [InlineData("7..8", "PASSED: 2 seeds, no property violated.", "Simulated Faults Waited Reached Took")]
+    [InlineData("8..9", "PASSED: 2 seeds, no property violated.", "Simulated Faults Waited Reached Took")]
     public void A_sweep_ends_with_its_figures_and_then_its_verdict(string seeds, string beginning, string rows)
     {
         using var output = new StringWriter();

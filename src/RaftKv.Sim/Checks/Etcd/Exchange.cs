@@ -65,6 +65,9 @@ internal sealed class Exchange(string name, int member, string path)
     /// <summary>How many snapshots the member had received when the call began, and when it last answered.</summary>
     public (int Before, int After) Snapshots { get; set; }
 
+    /// <summary>The revision up to which the member had applied the log when it last answered.</summary>
+    public long AppliedRevision { get; set; } = long.MaxValue;
+
     /// <summary>The shortages that faults have caused on the member's machine, at any time of the run.</summary>
     public IReadOnlyList<Shortage> Shortages { get; set; } = [];
 

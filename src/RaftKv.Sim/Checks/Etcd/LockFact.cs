@@ -23,13 +23,16 @@ internal sealed class LockFact(Exchange call, Line line) : Fact(call, call.Calle
         $"is answered {CallText.Of(new Answer(Call.Response, Call.Error))}, but at revision {instant.Revision} "
         + (Problem(instant.Keys) ?? LostPermission(instant));
 
-    /// <summary>A call that has waited must have its permission when it gets the lock, or later.</summary>
+    /// <summary>
+    /// A call that has waited must have its permission when it gets the lock, or later. A member that lags learns of
+    /// the lock from the leader, but knows only its own users.
+    /// </summary>
     private string? LostPermission(Instant instant)
     {
         if (Call.Response is not { } response)
             return null;
         var caller = Call.Login is { } login ? new Caller(login.User) : null;
-        var isPermitted = instant.Since(response.Header.Revision)
+        var isPermitted = instant.Since(Math.Min(response.Header.Revision, Call.AppliedRevision))
             .Any(state => Permissions.Refusal(state, caller, line.Range) is null);
         return isPermitted ? null : "its user has lost the permission";
     }

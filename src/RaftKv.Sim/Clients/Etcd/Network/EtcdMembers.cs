@@ -101,6 +101,7 @@ internal sealed class EtcdMembers : IEtcdPorts
             {
                 RequireCurrent(exchange, response, port.Server, revision);
                 RequireCounted(port);
+                exchange.AppliedRevision = port.Server.StateMachine.Revision;
             },
             Ending = () =>
             {
