@@ -132,6 +132,8 @@ public sealed class Kv4C
                 SnapshotEveryEntries = 10,
                 SnapshotLogPercent = 0,
                 TrailingEntries = 5,
+                // The labs' bound on the log leaves a snapshot no time to read values from a disk.
+                ValuesOnDisk = 0,
             },
         };
 
