@@ -127,7 +127,7 @@ internal sealed class LeaseService(Store store, CallAccess access, CancellationT
         await store.Mover.RequireAsync(MemberNeed.Leader, call);
         var renew = await access.PermitAsync(KvRequest.RenewLease(id), call);
         var (revision, ttl) = id != 0
-            ? await _renewals.RenewAsync(renew, _patience.Allows(id, call.Connection), call.Cancellation)
+            ? await _renewals.RenewAsync(renew, _patience.Allows(call.Connection), call.Cancellation)
             : new Renewals.Outcome(store.Revision, TimeSpan.Zero);
         call.Connection.RenewedAt = store.Platform.Time.GetTimestamp();
         return new LeaseKeepAliveResponse { Header = store.Header(revision), ID = id, TTL = Seconds(ttl) };

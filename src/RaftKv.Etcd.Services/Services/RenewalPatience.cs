@@ -21,11 +21,11 @@ internal sealed class RenewalPatience(Store store)
     private TimeProvider Time => store.Platform.Time;
 
     /// <summary>Counts a renewal that has arrived, and says whether it may wait.</summary>
-    public bool Allows(long lease, ClientConnection connection)
+    public bool Allows(ClientConnection connection)
     {
         var now = Time.GetTimestamp();
         var areMany = Count(now) >= store.Limits.ManyRenewals;
-        var remaining = RemainingOf(lease, now);
+        var remaining = LeastRemaining(now);
         return areMany && remaining >= LeastRemainingTime * Patience && !store.Mover.IsInTrouble
             && connection.RenewedAt is { } answered && Time.GetElapsedTime(answered, now) >= QuietTime * Patience;
     }
@@ -38,13 +38,16 @@ internal sealed class RenewalPatience(Store store)
         return Math.Max(++_arrivals.Count, _arrivals.Before);
     }
 
-    /// <summary>The log's time stands still between its entries, so the member's own clock continues it.</summary>
-    private TimeSpan RemainingOf(long lease, long now)
+    /// <summary>
+    /// The time until the next lease ends. The log's time stands still between its entries, so the member's own clock
+    /// continues it.
+    /// </summary>
+    private TimeSpan LeastRemaining(long now)
     {
         var machine = store.StateMachine;
         if (machine.TimeMs != _logTime.Ms)
             _logTime = (machine.TimeMs, now);
-        return machine.State.Leases.DueMsOf(lease) is { } dueMs
+        return machine.State.Leases.NextDueMs is < long.MaxValue and var dueMs
             ? TimeSpan.FromMilliseconds(dueMs - _logTime.Ms) - Time.GetElapsedTime(_logTime.At, now)
             : TimeSpan.Zero;
     }

@@ -269,6 +269,7 @@ public sealed class RenewalTests
     [Theory]
     [InlineData("in a row", false)]
     [InlineData("near its end", false)]
+    [InlineData("beside one near its end", false)]
     [InlineData("the first", false)]
     [InlineData("alone", false)]
     [InlineData("as the fleet", true)]
@@ -276,7 +277,8 @@ public sealed class RenewalTests
         RunFleet(async (rig, cluster, fleet) =>
         {
             var member = cluster.EtcdOf(cluster.Follower);
-            await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 2, TTL = 2 });
+            var ttl = kind.EndsWith("near its end", StringComparison.Ordinal) ? 2 : 60;
+            await member.AskAsync<LeaseGrantResponse>(new LeaseGrantRequest { ID = 2, TTL = ttl });
             var call = fleet[^1];
             foreach (var other in kind == "in a row" ? fleet[^20..] : fleet[..20])
                 other.Send(new LeaseKeepAliveRequest { ID = 1 });

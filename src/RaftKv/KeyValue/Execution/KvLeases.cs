@@ -63,9 +63,6 @@ internal sealed class KvLeases(WorkMeter work)
 
     public bool Contains(long id) => _byId.ContainsKey(id);
 
-    /// <summary>When a lease ends; <see langword="null"/> if there is none with that id.</summary>
-    public long? DueMsOf(long id) => _byId.GetValueOrDefault(id)?.DueMs;
-
     /// <summary>The TTL of a lease; <see langword="null"/> if there is none with that id.</summary>
     public long? TtlMsOf(long id) => _byId.GetValueOrDefault(id)?.TtlMs;
 
