@@ -90,6 +90,33 @@ public sealed class SnapshotPacingTests
         }
     });
 
+    [Fact]
+    public void A_leader_whose_disk_hangs_while_commands_wait_for_a_snapshot_hands_over() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 3) { HasOwnHosts = true, Configure = WithSmallLog };
+        await cluster.StartAsync();
+        var leader = cluster.Leader;
+        var (raft, disk) = (leader.Replica.Raft, cluster.HostOf(leader).DiskFaults);
+        await using var clerk = cluster.NewClerk();
+        for (var key = 0; key < 100; key++)
+            await clerk.ExecuteAsync(KvRequest.Put($"large {key}", new byte[10_000]));
+        await rig.SleepAsync(TimeSpan.FromSeconds(1));
+        disk.MeanLatency = Rig.Ms(5);
+        _ = LabCluster.OnAsync(leader, () => Task.FromResult(leader.Replica.Snapshots.TakeOptionalAsync()));
+        var writes = Enumerable.Range(0, 40)
+            .Select(key => clerk.ExecuteAsync(KvRequest.Put($"{key}", new byte[10_000])).AsTask()).ToList();
+        await rig.UntilAsync(
+            () => leader.Replica.Pacing.PacesCommands && raft.DurableIndex == raft.LastIndex, TimeSpan.FromSeconds(5));
+        var last = raft.LastIndex;
+
+        disk.HangsUntilTicks = (rig.Now + TimeSpan.FromMinutes(1)).Ticks;
+
+        await rig.SleepAsync(Rig.Ms(500));
+        Assert.Equal(last, raft.LastIndex);
+        await rig.UntilAsync(() => raft.Role != Role.Leader, TimeSpan.FromSeconds(6));
+        await Task.WhenAll(writes);
+    });
+
     private static KvServerOptions WithSmallLog(KvServerOptions options) => options with
     {
         Replica = options.Replica with

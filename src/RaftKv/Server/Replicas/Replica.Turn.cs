@@ -102,8 +102,7 @@ public sealed partial class Replica<TResult>
                 _pendingReads.EndAfter(_raft.CommitIndex, new(ReadStatus.Busy, _raft.Leader));
             if (!_raft.AwaitsLeader)
                 NextLeader.Release();
-            if (!Pacing.PacesCommands)
-                Pacing.Paced.Release();
+            Pacing.TurnEnded(now);
             UserCommands?.Submissions.OfferUnsent();
             NextTurn.Release();
             _silence.TurnEnded();

@@ -18,6 +18,10 @@ internal sealed class LogPacing(
     // The full snapshot that is being written, and the sizes of the state and the log at its beginning.
     private (ReplicaCut Cut, long StateBytes, long LogBytes)? _fullSave;
 
+    // The leader's last entry while its log is too long, and since when that has not changed.
+    private (LogIndex Last, long Since)? _standstill;
+    private LogIndex _noOp;
+
     public PacedProposals Paced { get; } = new(replica, options.Raft.MaxUncommittedBytes);
 
     /// <summary>
@@ -46,6 +50,29 @@ internal sealed class LogPacing(
     public void FullSaveBegan(ReplicaCut cut, long stateBytes) => _fullSave = (cut, Math.Max(1, stateBytes), LogBytes);
 
     public void FullSaveEnded() => _fullSave = null;
+
+    /// <summary>
+    /// Releases the commands that may go on. A leader that has waited for its snapshot for an election timeout appends
+    /// a no-op, because only a flush of its log shows the core that the disk hangs.
+    /// </summary>
+    public void TurnEnded(long now)
+    {
+        if (!PacesCommands)
+            Paced.Release();
+        if (raft is not { Role: Role.Leader, IsOnlyVoter: false } || !isSaving() || !IsLogTooLong)
+        {
+            _standstill = null;
+        }
+        else if (_standstill is not var (last, since) || last != raft.LastIndex)
+        {
+            _standstill = (raft.LastIndex, now);
+        }
+        else if (now - since >= options.Raft.ElectionTimeout.Ticks && _noOp != last && _noOp != last.Next)
+        {
+            _noOp = last.Next;
+            replica.Enqueue(Input.Mark(default));
+        }
+    }
 
     /// <summary>
     /// Lowers a limit of the log while a full snapshot is saved, and raises it as the snapshot proceeds. Such a
