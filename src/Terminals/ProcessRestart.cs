@@ -21,9 +21,12 @@ internal static partial class ProcessRestart
     /// <summary>Like <see cref="Try"/> on Linux, with the name and the command line that the process has.</summary>
     public static void TryAsStarted(IReadOnlyDictionary<string, string> defaults)
     {
+        const int AddressOfLoader = 7;
         const int NameOfExecutable = 31;
         const string CommandLine = "/proc/self/cmdline";
-        if (File.Exists(CommandLine) && Marshal.PtrToStringUTF8(GetAuxiliaryValue(NameOfExecutable)) is { } executable)
+        // If a wrapper has started the dynamic loader itself, the command line is that of the loader.
+        if (GetAuxiliaryValue(AddressOfLoader) != 0 && File.Exists(CommandLine)
+            && Marshal.PtrToStringUTF8(GetAuxiliaryValue(NameOfExecutable)) is { } executable)
             Replace(executable, File.ReadAllText(CommandLine).Split('\0')[..^1], defaults);
     }
 

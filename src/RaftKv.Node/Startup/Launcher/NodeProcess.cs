@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -26,7 +27,7 @@ internal sealed class NodeProcess : IDisposable
     /// <summary>The command that starts this program: its file, the dotnet tool <c>raftkv</c>, or dotnet.</summary>
     public static IReadOnlyList<string> Program { get; } =
         Path.GetFileName(Environment.ProcessPath) is { } file
-            && (file.StartsWith("RaftKv.Node", StringComparison.Ordinal)
+            && (!RuntimeFeature.IsDynamicCodeSupported || file.StartsWith("RaftKv.Node", StringComparison.Ordinal)
                 || file.StartsWith("raftkv", StringComparison.Ordinal))
             ? [Environment.ProcessPath!]
             : ["dotnet", Path.Combine(AppContext.BaseDirectory, "RaftKv.Node.dll")];
