@@ -50,6 +50,9 @@ internal sealed class WatchSet(
     /// <summary>Whether <see cref="Take"/> has returned all that <see cref="ReportLastProgress"/> asked for.</summary>
     public bool HasReportedLastProgress => _leaving is { Count: 0 };
 
+    /// <summary>Whether a watch has read only a part of a revision.</summary>
+    public bool IsWithinRevision => _unsent.Bytes > 0;
+
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Ends the wait for earlier requests.</param>
@@ -284,7 +287,9 @@ internal sealed class WatchSet(
         // A snapshot also wakes a watch of the future. All progress would wait for the revision in its header.
         var header = store.Header(Math.Min(reader.Next - 1, Revision));
         var unsent = _unsent.Bytes + watch.Add(changes, store.Events, header, store.Limits.MaxRequestBytes);
-        var hasMemory = !reader.IsWithinLongRevision || _unsent.TryResize(unsent);
+        // The next slice waits for overdue values to leave, and then decides.
+        var hasMemory = !reader.IsWithinLongRevision || store.Node.Memory.OverdueValueBytes > 0
+            || _unsent.TryResize(unsent);
         _unsent.Resize(unsent);
         if (!hasMemory)
         {

@@ -102,6 +102,44 @@ public sealed class HangingValuesTests
     });
 
     [Fact]
+    public void A_command_that_reaches_that_bound_halfway_holds_no_read() => RunHanging(async member =>
+    {
+        const int Puts = 100;
+        var values = member.Server.StateMachine.State.Scratch!.Memory;
+        await member.CallAsync(Watch(Below("idle")));
+
+        for (var round = 0; round < 8; round++)
+        {
+            var puts = Enumerable.Range(0, Puts).Select(key => new RequestOp
+            {
+                RequestPut = new() { Key = Bytes($"more/{round}/{key}"), Value = Bytes(new('v', 1500)) },
+            });
+            member.Begin(new TxnRequest { Success = { puts } });
+        }
+
+        await member.Rig.SleepAsync(Rig.Moment);
+
+        Assert.True(values.IsCongested);
+        Assert.True(member.Server.Replica.Applied < member.Server.Replica.Raft.CommitIndex);
+        await member.CallAsync(new RangeRequest { Key = _warm, Serializable = true });
+    });
+
+    [Fact]
+    public void A_long_revision_waits_for_the_memory_of_values_that_are_leaving() => Run(async member =>
+    {
+        const int Deleted = 5_000;
+        await member.FillAsync("k", Deleted);
+        var watch = await member.CallAsync(Watch(Below("k")));
+        member.Server.Node.Memory.OverdueValueBytes = long.MaxValue;
+
+        await member.CallAsync(Delete(Below("k")));
+        member.Server.Node.Memory.OverdueValueBytes = 0;
+        await member.Rig.SleepAsync(LabCluster.ElectionTimeout);
+
+        Assert.Equal(Deleted, ((WatchResponse)watch.Responses[^1]).Events.Count);
+    });
+
+    [Fact]
     public void Values_that_cannot_leave_take_the_memory_of_clients_work() => RunHanging(async member =>
     {
         var before = _account.UnreservedBytes;

@@ -173,6 +173,10 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
 
     bool IAppliesInSlices<KvResult>.IsApplying => _applying is not null;
 
+    /// <summary>The values that must be written before the next slice of a command, if there are any.</summary>
+    private UnwrittenValues? HoldingValues =>
+        _options.ValueMemory?.Unwritten is { } values && values.HoldsCommand(_applying is not null) ? values : null;
+
     /// <inheritdoc/>
     public KvResult Apply(LogIndex index, ReadOnlyMemory<byte> command)
     {
@@ -188,8 +192,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     bool IAppliesInSlices<KvResult>.TryApply(LogIndex index, ReadOnlyMemory<byte> command, out KvResult result)
     {
         result = default;
-        return _options.ValueMemory is not { Unwritten.HoldsCommands: true }
-            && TryApply(index, command, _coldCommands, out result);
+        return HoldingValues is null && TryApply(index, command, _coldCommands, out result);
     }
 
     /// <summary>Begins what a command waits for; <see langword="null"/> if it waits only for its next slice.</summary>
@@ -197,7 +200,7 @@ public sealed class KvStateMachine : IStateMachine<KvResult>, IAppliesInSlices<K
     internal Task? BeginDiskWait(IEnumerable<ReadOnlyMemory<byte>> laterCommands)
     {
         if (!_coldCommands.IsWaiting)
-            return _options.ValueMemory?.Unwritten is { HoldsCommands: true } values ? values.WaitAsync() : null;
+            return HoldingValues?.WaitAsync();
         long room = Sizes.EvictedBytes;
         if (_applying is null)
         {

@@ -32,16 +32,17 @@ internal sealed class UnwrittenValues(ValueMemory memory)
     /// <summary>Whether so much waits for the disk that reads and restores must add nothing.</summary>
     public bool IsCongested => LeavingBytes > MostBytes;
 
-    /// <summary>
-    /// Whether commands must wait. A congestion that another use of the memory has caused does not stop them: they may
-    /// add half as much as the disk takes.
-    /// </summary>
-    public bool HoldsCommands => IsCongested && _credit < 0;
-
     /// <summary>Whether <see cref="WriteNextAsync"/> has something to do.</summary>
     public bool AreDue => _failure is not null || (_queue.Count > 0 && !IsDiskFull && !_isWriting);
 
     private long MostBytes => Math.Min(memory.Account.Policy.UnwrittenValueBytes, MostBatches * memory.BatchBytes);
+
+    /// <summary>
+    /// Whether a command must wait. A congestion that another use of the memory has caused does not stop commands: they
+    /// may add half as much as the disk takes.
+    /// </summary>
+    /// <param name="hasBegun">All reads wait for such a command, so it may add more.</param>
+    public bool HoldsCommand(bool hasBegun) => IsCongested && _credit < (hasBegun ? -MostBytes / 2 : 0);
 
     /// <summary>Waits until a batch is written, or <see cref="IsCongested"/> has ended.</summary>
     public Task WaitAsync() => IsCongested
