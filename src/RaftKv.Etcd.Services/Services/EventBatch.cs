@@ -22,6 +22,9 @@ internal sealed class EventBatch(long allowance, long reservedBytes, int shortBy
     /// <summary>The memory of a long revision. Reserve it before the next batch.</summary>
     public AnswerSize? Wanted { get; private set; }
 
+    /// <summary>Whether a watch has given a long revision up for now. Pause before the next batch.</summary>
+    public bool LacksMemory { get; set; }
+
     /// <summary>Whether further changes must be left to the next batch.</summary>
     public bool IsFull => _hasPutBack || _readBytes > _mostBytes;
 

@@ -22,6 +22,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     private List<WatchResponse>? _unsent;
     private long _bytes;
 
+    // The revision of that response's first event, and of the last event before it.
+    private (long First, long Before) _unsentFrom;
+
     public long Id => id;
 
     /// <summary>The first revision that the client wants.</summary>
@@ -62,6 +65,9 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
     /// <summary>Whether the stream has asked for room for the next changes, so that they may be long.</summary>
     public bool HasReserved { get; set; }
 
+    /// <summary>The timestamp at which the next response has first lacked memory.</summary>
+    public long? LacksMemorySince { get; set; }
+
     public bool HasEnded { get; set; }
 
     /// <summary>Whether the watch has read all its changes up to the store's present revision.</summary>
@@ -88,6 +94,8 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
             if (!(change.IsDelete ? _wantsDeletes : _wantsPuts))
                 continue;
             var converted = messages.Of(change);
+            if (_unsent is null)
+                _unsentFrom = (change.Revision, LastEvent);
             var more = WantsFragments ? 1 + CodedOutputStream.ComputeMessageSize(converted) : 0;
             if (_unsent is null || (more > 0 && _bytes + more >= fragmentBytes))
             {
@@ -103,6 +111,13 @@ internal sealed class Watch(long id, WatchCreateRequest request, KvEventReader r
         }
 
         return UnsentBytes - before;
+    }
+
+    /// <summary>Forgets the events of the next response, so that they are read again.</summary>
+    public void Rewind()
+    {
+        (_unsent, UnsentBytes, LastEvent) = (null, 0, _unsentFrom.Before);
+        reader.RewindTo(_unsentFrom.First);
     }
 
     /// <summary>Ends the response. There is none if no change has passed the filters.</summary>

@@ -32,8 +32,6 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
         }) with { SendsEvents = true, Needs = MemberNeed.Progress },
     ];
 
-    private TimeSpan PauseForMemory => store.Replica.Raft.Options.HeartbeatInterval / 10;
-
     /// <summary>Reads the requests. Their end does not end the watches.</summary>
     private async Task ReceiveAsync(Call call, WatchSet watches)
     {
@@ -56,30 +54,25 @@ internal sealed class WatchService(Store store, CallAccess access, WatchCounts c
         {
             if (wanted is { } size && !await call.TryReserveAsync(size))
                 return;
-            bool? hasResponses;
-            while ((hasResponses = await store.ReadStateAsync(TryWriteNext, call, store.Turns.Watches)) is null)
-                await Task.Delay(PauseForMemory, store.Platform.Time, call.Cancellation);
-            if (hasResponses.Value && !await call.TryFlushAsync())
+            var (hasResponses, lacksMemory) = await store.ReadStateAsync(
+                () => WriteNext(call, watches, ref wanted), call, store.Turns.Watches);
+            if (hasResponses && !await call.TryFlushAsync())
                 return;
+            if (lacksMemory)
+                await Task.Delay(store.Replica.Raft.Options.HeartbeatInterval, store.Platform.Time, call.Cancellation);
             if (watches.HasReportedLastProgress)
                 end.Complete();
         }
-
-        // A long revision without memory would end its watch, but values that are leaving give theirs back soon.
-        bool? TryWriteNext() =>
-            store.Node.Memory.OverdueValueBytes > 0 && (watches.IsWithinRevision || wanted is { IsUnknown: true })
-                ? null
-                : WriteNext(call, watches, ref wanted);
     }
 
     /// <summary>Counts the responses in the step that makes them, before any other stream can take the room.</summary>
-    private bool WriteNext(Call call, WatchSet watches, ref AnswerSize? wanted)
+    private (bool HasResponses, bool LacksMemory) WriteNext(Call call, WatchSet watches, ref AnswerSize? wanted)
     {
         var batch = new EventBatch(call.Allowance, wanted?.Most ?? 0, store.Limits.SmallAnswerBytes);
         var responses = call.IsEnding ? [] : watches.Take(batch);
         call.Write(responses, batch.BytesWith(responses.Count), batch.IsOverdrawn);
         wanted = batch.Wanted;
-        return responses.Count > 0;
+        return (responses.Count > 0, batch.LacksMemory);
     }
 
     private static string? Denial(Call call, WatchCreateRequest request)

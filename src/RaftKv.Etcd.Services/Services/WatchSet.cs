@@ -50,9 +50,6 @@ internal sealed class WatchSet(
     /// <summary>Whether <see cref="Take"/> has returned all that <see cref="ReportLastProgress"/> asked for.</summary>
     public bool HasReportedLastProgress => _leaving is { Count: 0 };
 
-    /// <summary>Whether a watch has read only a part of a revision.</summary>
-    public bool IsWithinRevision => _unsent.Bytes > 0;
-
     /// <summary>Adds a request. Requests are answered in their order, because clients match responses by it.</summary>
     /// <param name="request">The request.</param>
     /// <param name="cancellationToken">Ends the wait for earlier requests.</param>
@@ -287,10 +284,16 @@ internal sealed class WatchSet(
         // A snapshot also wakes a watch of the future. All progress would wait for the revision in its header.
         var header = store.Header(Math.Min(reader.Next - 1, Revision));
         var unsent = _unsent.Bytes + watch.Add(changes, store.Events, header, store.Limits.MaxRequestBytes);
-        // The next slice waits for overdue values to leave, and then decides.
-        var hasMemory = !reader.IsWithinLongRevision || store.Node.Memory.OverdueValueBytes > 0
-            || _unsent.TryResize(unsent);
+        var hasMemory = !reader.IsWithinLongRevision || _unsent.TryResize(unsent);
         _unsent.Resize(unsent);
+        if (!hasMemory && MayFitLater(watch))
+        {
+            _unsent.Resize(unsent - watch.UnsentBytes);
+            watch.Rewind();
+            batch.LacksMemory = true;
+            return false;
+        }
+
         if (!hasMemory)
         {
             // The revision does not fit into the memory. The client must list the keys, as after a compaction.
@@ -301,13 +304,23 @@ internal sealed class WatchSet(
         if (!reader.IsWithinRevision && TakeResponse(watch, header, batch) is { Count: > 0 } fragments)
         {
             _responses.AddRange(fragments);
-            watch.IsSilent = false;
+            (watch.IsSilent, watch.LacksMemorySince) = (false, null);
         }
 
         if (batch.Wanted is not null || reader.WaitsForDisk)
             return false;
         Continue(watch);
         return true;
+    }
+
+    /// <summary>Other responses, and values that wait for the disk, soon give their memory back.</summary>
+    private bool MayFitLater(Watch watch)
+    {
+        var (account, time) = (store.Node.Memory, store.Platform.Time);
+        var room = account.UnreservedBytes + account.OverdueValueBytes
+            + account.SharedBytesOf(MemoryUse.Answers) + account.SharedBytesOf(MemoryUse.Events);
+        return watch.UnsentBytes <= Math.Min(room, account.Policy.LargeShareOf(MemoryUse.Answers))
+            && time.GetElapsedTime(watch.LacksMemorySince ??= time.GetTimestamp()) < store.Limits.RequestTimeout;
     }
 
     /// <summary>Ends a watch that cannot get the changes before a revision.</summary>
