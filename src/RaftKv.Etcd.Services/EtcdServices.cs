@@ -122,7 +122,7 @@ internal sealed class EtcdServices : IDisposable
             return Refuse(EtcdException.UnknownMethod(path));
         if (_member.Ended.IsCancellationRequested)
             return Refuse(EtcdException.Stopped());
-        if (call.RequiresLeader && _member is { HasLeader: false, MayFindLeader: false })
+        if (call.RequiresLeader && _member.LacksLeaderFor(found.Method.Needs))
             return Refuse(EtcdException.NoLeader());
         call.Begin(found.Setup);
         return found.Method.Waits ? RunWaitingAsync(found.Method, call) : RunMethodAsync(found.Method, call);
@@ -171,7 +171,7 @@ internal sealed class EtcdServices : IDisposable
         try
         {
             if (call.RequiresLeader && method.Needs != MemberNeed.Renewals)
-                await _member.RequireLeaderAsync(call);
+                await _member.RequireLeaderAsync(method.Needs, call);
             if (!method.ServesOnLearner)
                 _memberRules.RequireVoter();
             await _member.Mover.RequireAsync(_memberRules.NeedOf(method), call);

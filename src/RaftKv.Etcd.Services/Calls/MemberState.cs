@@ -35,9 +35,6 @@ internal sealed class MemberState : IDisposable
     /// </summary>
     public bool HasLeader => _replica.Raft.ExpectsLeader;
 
-    /// <summary>Whether a lack of a leader may still be a hiccup, or this member's start.</summary>
-    public bool MayFindLeader => _timeouts < TimeoutsWithoutLeader && !Mover.Stalled.IsCancellationRequested;
-
     /// <summary>Whether this member was told to stop.</summary>
     public bool IsStopping { get; private set; }
 
@@ -56,19 +53,31 @@ internal sealed class MemberState : IDisposable
     /// <summary>Raised once, when this member learns that its removal is committed.</summary>
     public event Action? Removed;
 
+    private bool IsStalled => Mover.Stalled.IsCancellationRequested;
+
     /// <summary>Calls that require a leader outlast a hiccup and the election after it.</summary>
     private int TimeoutsWithoutLeader => 2 + (int)Math.Ceiling(_replica.Raft.Options.Hiccup / _electionTimeout);
 
-    /// <summary>Lets a call that requires a leader wait for one, while <see cref="MayFindLeader"/>.</summary>
-    /// <exception cref="EtcdException">There is no leader, or this member stops.</exception>
-    public async ValueTask RequireLeaderAsync(Call call)
+    /// <summary>
+    /// Whether a call that requires a leader is refused at once. Before that, the lack may be a hiccup, or this
+    /// member's start. That refusal ends a watch for good, so one that comes back here gets its whole time.
+    /// </summary>
+    public bool LacksLeaderFor(MemberNeed need) =>
+        !HasLeader && (_timeouts >= TimeoutsWithoutLeader || (IsStalled && need != MemberNeed.Progress));
+
+    /// <summary>Lets a call that requires a leader wait for one, until <see cref="LacksLeaderFor"/>.</summary>
+    /// <exception cref="EtcdException">There is no leader, or the client should try another member.</exception>
+    public async ValueTask RequireLeaderAsync(MemberNeed need, Call call)
     {
-        while (!HasLeader)
+        for (var hasWaited = false; !HasLeader; hasWaited = true)
         {
             if (_ended.IsCancellationRequested)
                 throw EtcdException.Stopped();
-            if (!MayFindLeader)
+            if (LacksLeaderFor(need))
                 throw EtcdException.NoLeader();
+            // etcd's Go client opens a watch again without a pause.
+            if (IsStalled && hasWaited)
+                throw EtcdException.Elsewhere();
             await Task.Delay(_replica.Raft.Options.HeartbeatInterval, _time, call.Cancellation);
         }
     }

@@ -58,6 +58,26 @@ public sealed class LateMemberTests
             Assert.Equal(Elsewhere, (await watch.End)?.Message);
         });
 
+    [Theory]
+    [InlineData(300)]
+    [InlineData(1000)]
+    public void A_watch_that_returns_to_its_cut_off_member_may_try_another_one(int timeoutMs) =>
+        SickLab.Run(timeoutMs, async lab =>
+        {
+            var watch = await lab.OpenAsync(lab.Sick, Watch("k"), requiresLeader: true);
+            await lab.SleepAsync(1);
+            var hosts = lab.Cluster.Servers.ToLookup(server => server == lab.Sick, lab.Cluster.HostOf);
+            lab.World.Partition(hosts[true], hosts[false]);
+            Assert.Equal(Elsewhere, (await watch.End)?.Message);
+
+            var again = await lab.OpenAsync(lab.Sick, Watch("k"), requiresLeader: true);
+
+            Assert.Equal(Elsewhere, (await again.End)?.Message);
+            await lab.SleepAsync(2 * timeoutMs / 1000.0);
+            var last = await lab.OpenAsync(lab.Sick, Watch("k"), requiresLeader: true);
+            Assert.Equal(EtcdException.NoLeader().Message, (await last.End)?.Message);
+        });
+
     [Fact]
     public void A_follower_that_advances_gives_old_and_new_watches_what_the_leader_has_compacted() =>
         SickLab.Run(async lab =>
