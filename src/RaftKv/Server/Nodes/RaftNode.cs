@@ -275,8 +275,18 @@ public sealed class RaftNode : IDisposable
         Replica<TResult>? replica = null;
         var name = isFirst ? $"{_options.Id}" : $"{_options.Id} in {group}";
         var peers = NodePeers.Of(this, _commands, group, () => replica!.Raft.Configuration);
-        replica = await ReplicaStart.RunAsync(
-            name, options, recovered, _platform, machine, _turnMemory, peers, observer, createOwner);
+        try
+        {
+            replica = await ReplicaStart.RunAsync(
+                name, options, recovered, _platform, machine, _turnMemory, peers, observer, createOwner);
+        }
+        catch when (!_disposed && !storage.HasFailed)
+        {
+            // The next start on this node must find the data again.
+            await storage.CloseGroupAsync(stored, recovered.State.Entries);
+            throw;
+        }
+
         if (_disposed)
         {
             replica.Dispose();
