@@ -150,13 +150,10 @@ internal sealed class EtcdServices : IDisposable
     private CallSetup SetupOf(Method method) =>
         new(_users.Find, _endings, method.SendsEvents ? _events : _answers, method.IsStream);
 
-    /// <summary>Runs a call without a time limit. It ends with the member, its leader or the caller's token.</summary>
+    /// <summary>Runs a call without a time limit. It ends with the member or the caller's token.</summary>
     private async Task<EtcdException?> RunWaitingAsync(Method method, Call call)
     {
         using var onEnd = call.SendAwayOn(EtcdException.Stopped, _member.Ended);
-        using var onLoss = method.IsStream && call.RequiresLeader
-            ? call.SendAwayOn(EtcdException.NoLeader, _member.LeaderLost)
-            : default;
         using var onTokensEnded = !string.IsNullOrEmpty(call.Token)
             ? call.SendAwayOn(Tokens.Invalid, _rules.TokensEnded)
             : default;
@@ -177,6 +174,9 @@ internal sealed class EtcdServices : IDisposable
             await _member.Mover.RequireAsync(_memberRules.NeedOf(method), call);
             using var onStall = method.Needs == MemberNeed.Progress
                 ? call.SendAwayOn(EtcdException.Elsewhere, _member.Mover.Stalled)
+                : default;
+            using var onLoss = method is { Waits: true, IsStream: true } && call.RequiresLeader
+                ? SendAwayWithoutLeader(method.Needs, call)
                 : default;
             // A call that waits may propose one write after another.
             call.MayMove = method is { Needs: MemberNeed.FirstRead } or { Needs: MemberNeed.Leader, Waits: false };
@@ -208,6 +208,9 @@ internal sealed class EtcdServices : IDisposable
             Audit(call, peer, action, failure);
         return failure;
     }
+
+    private CancellationTokenRegistration SendAwayWithoutLeader(MemberNeed need, Call call) =>
+        call.SendAwayOn(() => _member.ReasonOfLoss(need), _member.LeaderLost);
 
     private async Task WaitForUsersAsync(Call call)
     {

@@ -60,24 +60,29 @@ internal sealed class MemberState : IDisposable
 
     /// <summary>
     /// Whether a call that requires a leader is refused at once. Before that, the lack may be a hiccup, or this
-    /// member's start. That refusal ends a watch for good, so one that comes back here gets its whole time.
+    /// member's start. The refusal ends a watch for good, so its client first gets the time to try other members.
     /// </summary>
-    public bool LacksLeaderFor(MemberNeed need) =>
-        !HasLeader && (_timeouts >= TimeoutsWithoutLeader || (IsStalled && need != MemberNeed.Progress));
+    public bool LacksLeaderFor(MemberNeed need) => !HasLeader && (need == MemberNeed.Progress
+        ? _timeouts >= TimeoutsWithoutLeader + (Mover.Serves ? 0 : 1)
+        : _timeouts >= TimeoutsWithoutLeader || IsStalled);
+
+    /// <summary>Why a stream ends when <see cref="LeaderLost"/> does.</summary>
+    public EtcdException ReasonOfLoss(MemberNeed need) =>
+        LacksLeaderFor(need) ? EtcdException.NoLeader() : EtcdException.Elsewhere();
 
     /// <summary>Lets a call that requires a leader wait for one, until <see cref="LacksLeaderFor"/>.</summary>
-    /// <exception cref="EtcdException">There is no leader, or the client should try another member.</exception>
+    /// <exception cref="EtcdException">There is no leader, or this member stops.</exception>
     public async ValueTask RequireLeaderAsync(MemberNeed need, Call call)
     {
-        for (var hasWaited = false; !HasLeader; hasWaited = true)
+        while (!HasLeader)
         {
             if (_ended.IsCancellationRequested)
                 throw EtcdException.Stopped();
             if (LacksLeaderFor(need))
                 throw EtcdException.NoLeader();
-            // etcd's Go client opens a watch again without a pause.
-            if (IsStalled && hasWaited)
-                throw EtcdException.Elsewhere();
+            // The mover holds a watch for a while, and then sends it elsewhere.
+            if (IsStalled)
+                return;
             await Task.Delay(_replica.Raft.Options.HeartbeatInterval, _time, call.Cancellation);
         }
     }

@@ -59,22 +59,24 @@ public sealed class LateMemberTests
         });
 
     [Theory]
-    [InlineData(300)]
-    [InlineData(1000)]
-    public void A_watch_that_returns_to_its_cut_off_member_may_try_another_one(int timeoutMs) =>
+    [InlineData(300, false)]
+    [InlineData(1000, false)]
+    [InlineData(1000, true)]
+    public void A_watch_that_returns_to_its_cut_off_member_may_try_another_one(int timeoutMs, bool leads) =>
         SickLab.Run(timeoutMs, async lab =>
         {
-            var watch = await lab.OpenAsync(lab.Sick, Watch("k"), requiresLeader: true);
+            var member = leads ? lab.Leader : lab.Sick;
+            var watch = await lab.OpenAsync(member, Watch("k"), requiresLeader: true);
             await lab.SleepAsync(1);
-            var hosts = lab.Cluster.Servers.ToLookup(server => server == lab.Sick, lab.Cluster.HostOf);
+            var hosts = lab.Cluster.Servers.ToLookup(server => server == member, lab.Cluster.HostOf);
             lab.World.Partition(hosts[true], hosts[false]);
             Assert.Equal(Elsewhere, (await watch.End)?.Message);
 
-            var again = await lab.OpenAsync(lab.Sick, Watch("k"), requiresLeader: true);
+            var again = await lab.OpenAsync(member, Watch("k"), requiresLeader: true);
 
             Assert.Equal(Elsewhere, (await again.End)?.Message);
-            await lab.SleepAsync(2 * timeoutMs / 1000.0);
-            var last = await lab.OpenAsync(lab.Sick, Watch("k"), requiresLeader: true);
+            await lab.SleepAsync(3 * timeoutMs / 1000.0);
+            var last = await lab.OpenAsync(member, Watch("k"), requiresLeader: true);
             Assert.Equal(EtcdException.NoLeader().Message, (await last.End)?.Message);
         });
 
