@@ -265,6 +265,12 @@ internal enum Situation
 
     /// <summary>Several leaders in a row hand over, because each one applies more slowly than its followers.</summary>
     SeveralLeadersHandOver,
+
+    /// <summary>A late follower applies a change between two polls of its watch.</summary>
+    ChangeBetweenPolls,
+
+    /// <summary>A replica refuses to start, because its state machine throws in a restore.</summary>
+    RestoreFails,
 }
 
 /// <summary>The situations that one run has reached.</summary>

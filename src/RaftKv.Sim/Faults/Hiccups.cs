@@ -94,7 +94,8 @@ internal sealed class Hiccups(SimWorld world, PlainCluster cluster)
         }
     }
 
-    private void HoldEntries(KvServer server, TimeSpan length, LogIndex after = default)
+    /// <summary>Lets a member apply nothing for some time.</summary>
+    public void HoldEntries(KvServer server, TimeSpan length, LogIndex after = default)
     {
         var end = world.Now + length;
         server.Replica.HoldEntries(() => world.Now >= end || server.Replica.Applied < after);

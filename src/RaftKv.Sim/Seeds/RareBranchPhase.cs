@@ -1,5 +1,6 @@
 using RaftKv.Client;
 using RaftKv.Consensus;
+using RaftKv.KeyValue;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Clients;
 using RaftKv.Sim.Cluster;
@@ -10,15 +11,22 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Seeds;
 
 /// <summary>The last phase of a seed. It aims the faults of a new cluster at one <see cref="RareBranch"/>.</summary>
-internal sealed class RareBranchPhase(SimWorld world, Situations situations)
+internal sealed class RareBranchPhase(SimWorld world, RareBranch branch, Situations situations)
 {
     private const int TimeoutsToRecover = 15;
 
-    private readonly PlainCluster _cluster = new(world, members: 3);
+    /// <summary>The manual's bound on a call at a healthy majority.</summary>
+    private const int TimeoutsOfCall = 10;
+
+    // With the shortest timeout of that bound, TCP takes too long to give a dead link up.
+    private readonly PlainCluster _cluster = new(world, members: 3)
+    {
+        Timeout = TimeSpan.FromSeconds(branch == RareBranch.DeadLink ? 0.3 : 1),
+    };
 
     private TimeSpan Timeout => _cluster.Timeout;
 
-    public void Run(RareBranch branch)
+    public void Run()
     {
         _cluster.Start();
         var leader = Swarm.Pick(world.Choose, "leader", [.. _cluster.Machines]);
@@ -38,6 +46,9 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
             RareBranch.MissedRemoval => () => RemoveUnheard(follower),
             RareBranch.LostTransfer => () => LoseTransfer(leader, follower),
             RareBranch.SlowLeaders => new SlowLeaders(world, _cluster, situations).Run,
+            RareBranch.ChangeBetweenPolls => () => ChangeBetweenPolls(leader, follower),
+            RareBranch.FailedRestore => counters.FailRestore,
+            RareBranch.DeadLink => () => RestartBehindDeadLink(leader, follower),
             _ => throw new InvalidOperationException($"{branch} has no script."),
         };
         script();
@@ -55,6 +66,42 @@ internal sealed class RareBranchPhase(SimWorld world, Situations situations)
         if (!world.RunUntil(() => follower.Server?.Replica.Applied >= committed, Timeout * TimeoutsToRecover))
             world.Fail("progress after the faults", $"{follower.Host} was demoted and wiped, and gets no data");
         situations.Reach(Situation.DemotedVoterRefilled);
+    }
+
+    private void ChangeBetweenPolls(Machine leader, Machine follower)
+    {
+        var server = follower.Server!;
+        var from = leader.Server!.StateMachine.Revision + 1;
+        new Hiccups(world, _cluster).HoldEntries(server, Timeout / 2);
+        _cluster.Await("a put", () => _cluster.NewClerk(leader.Id - 1).PutAsync("watched", "new").AsTask());
+        world.Await("a commit", () => server.Replica.Raft.CommitIndex >= leader.Server!.Replica.Raft.CommitIndex);
+        var changes = Poll();
+        world.Await("the end of a lag", () => server.StateMachine.Revision >= from);
+        if (changes == 0)
+            situations.Reach(Situation.ChangeBetweenPolls);
+        if (Poll() != 1)
+            world.Fail(UndisturbedClients.Property, $"a watch at {follower.Host} misses a change between two polls");
+
+        int Poll()
+        {
+            var request = KvRequest.Watch(KvScan.Of("watched"), from, Timeout / 100);
+            var options = new ReadOptions { Servers = [follower.Address] };
+            return _cluster.Await("a poll", () => _cluster.NewClerk(0).ReadAsync(request, options).AsTask())
+                .Events!.Changes.Count;
+        }
+    }
+
+    private void RestartBehindDeadLink(Machine leader, Machine follower)
+    {
+        follower.Host.Crash(isPowerLoss: true);
+        world.Sleep(world.Choose.Between("downtime", Timeout, Timeout * 2));
+        follower.Start(shards: 0, joins: false, _cluster.Machines);
+        world.Await("the restart", () => follower.Server is not null);
+        _cluster.Machines.Except([leader, follower]).Single().Host.Crash(isPowerLoss: false);
+        Task? put = null;
+        _cluster.Post(() => put = _cluster.NewClerk(leader.Id - 1).PutAsync("key", "value").AsTask());
+        if (!world.RunUntil(() => put is { IsCompleted: true }, Timeout * TimeoutsOfCall))
+            world.Fail(AvailabilityCheck.Property, $"{follower.Host} has restarted, but a put waits for its old link");
     }
 
     private void Remove(Machine follower)

@@ -29,4 +29,13 @@ internal enum RareBranch
 
     /// <summary>Each voter applies slowly as soon as it leads.</summary>
     SlowLeaders,
+
+    /// <summary>A late follower applies a change between two polls of its watch.</summary>
+    ChangeBetweenPolls,
+
+    /// <summary>A state machine throws while it restores its snapshot.</summary>
+    FailedRestore,
+
+    /// <summary>A follower's machine restarts without closing its connections. Then the majority needs it.</summary>
+    DeadLink,
 }

@@ -159,17 +159,26 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
         await RequireDenialAsync(platform, options);
         await RequireDenialAsync(platform, options with { Login = new(Operator, "guessed") });
         await RequireDenialAsync(platform, options with { Login = new(Keeper, Keeper) });
-        await using (var clerk = new Clerk(platform, options with { Login = new(Operator, Operator) }))
-            await TokenSecret.ReplaceAsync(clerk, platform.Entropy, CancellationToken.None);
+        await using var clerk = new Clerk(platform, options with { Login = new(Operator, Operator) });
+        await TokenSecret.ReplaceAsync(clerk, platform.Entropy, CancellationToken.None);
         await client.UntilAsync(cluster.IsSettled);
         RequireError(await client.EndAsync(watch, Patience), GrpcStatus.Unauthenticated);
         RequireError(await client.RepeatAsync(KeyRequests.Everything, withToken), GrpcStatus.Unauthenticated);
+
+        await client.InsistAsync(new AuthUserChangePasswordRequest { Name = Operator, Password = "new" });
+        await client.UntilAsync(cluster.IsSettled);
+        await RequireDenialAsync(clerk, "a Clerk whose password has changed under its connection");
     }
 
     /// <summary>The node's port has no certificates here, and the users must still apply.</summary>
     private static async Task RequireDenialAsync(NodePlatform platform, ClerkOptions options)
     {
         await using var clerk = new Clerk(platform, options);
+        await RequireDenialAsync(clerk, options.Login?.User ?? "a Clerk without a name");
+    }
+
+    private static async Task RequireDenialAsync(Clerk clerk, string who)
+    {
         try
         {
             await clerk.GetAsync(RaftKv.Server.UserRules.Key);
@@ -179,8 +188,7 @@ internal sealed class EtcdFinalChecks(EtcdClient client, SimCluster cluster)
             return;
         }
 
-        throw new InvariantViolationException(
-            EtcdProperties.Permissions, $"{options.Login?.User ?? "a Clerk without a name"} has read the users");
+        throw new InvariantViolationException(EtcdProperties.Permissions, $"{who} has read the users");
     }
 
     /// <summary>The password changes while a login checks it. No token for the old one may stay valid.</summary>

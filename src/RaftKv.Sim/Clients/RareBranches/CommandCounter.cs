@@ -12,6 +12,8 @@ internal sealed class CommandCounter : IStateMachine<int>
     /// <summary>Whether this build cannot read the <see cref="NewCommand"/>.</summary>
     public bool IsOld { get; set; }
 
+    public bool FailsToRestore { get; init; }
+
     public int Count { get; private set; }
 
     public ulong StateHash => (ulong)Count;
@@ -25,5 +27,7 @@ internal sealed class CommandCounter : IStateMachine<int>
 
     public ISnapshotCut Cut() => SmallState.Cut(BitConverter.GetBytes(Count));
 
-    public ISnapshotRestore BeginRestore() => SmallState.Restore(state => Count = BitConverter.ToInt32(state.Span));
+    public ISnapshotRestore BeginRestore() => SmallState.Restore(state => Count = FailsToRestore
+        ? throw new InvalidDataException("this build cannot read the snapshot")
+        : BitConverter.ToInt32(state.Span));
 }

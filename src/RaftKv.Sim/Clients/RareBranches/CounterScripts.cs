@@ -69,6 +69,37 @@ internal sealed class CounterScripts(SimWorld world, PlainCluster cluster, Situa
         Require(follower, Commands, areDistinct, $"of a batch has the results {string.Join(", ", results)}");
     }
 
+    /// <summary>A replica whose restore has failed must not start. The next build has all commands.</summary>
+    public void FailRestore()
+    {
+        var (_, follower, _) = Found(StartSlow);
+        var machine = follower.Machine;
+        Submit(follower, CommandCounter.OldCommand, ProposalStatus.Applied, count: 1);
+        Task? step = null;
+        machine.Host.Post(() => step = SaveAndStopAsync());
+        world.Await("a snapshot", () => step is { IsCompletedSuccessfully: true });
+        var options = machine.Options.Replica with { FirstStart = FirstStart.Refused };
+
+        step = null;
+        machine.Host.Post(() => step = StartSlowAsync(machine, new() { FailsToRestore = true }, options));
+        world.Await("a start with a restore that fails", () => step is { IsCompleted: true });
+        if (step!.Exception is null)
+            world.Fail(TallyService.Property, $"{machine.Host} has started, although its restore has failed");
+        situations.Reach(Situation.RestoreFails);
+
+        var counter = new CommandCounter();
+        Task<Replica<int>>? repaired = null;
+        machine.Host.Post(() => repaired = StartSlowAsync(machine, counter, options));
+        world.Await("the next start", () => repaired is { IsCompleted: true });
+        Submit(new Server(machine, repaired!.Result, counter), CommandCounter.OldCommand, ProposalStatus.Applied, 2);
+
+        async Task SaveAndStopAsync()
+        {
+            await follower.Replica.Snapshots.TakeLastAsync();
+            await machine.Server!.Node.StopGroupAsync(_group);
+        }
+    }
+
     private static Task<Task<ProposalOutcome<int>>> Begin(Server server, ReadOnlyMemory<byte> command)
     {
         var begun = new TaskCompletionSource<Task<ProposalOutcome<int>>>();
@@ -129,17 +160,19 @@ internal sealed class CounterScripts(SimWorld world, PlainCluster cluster, Situa
     {
         var counter = new CommandCounter();
         Replica<int>? replica = null;
-        machine.Post(async store =>
-        {
-            var platform = machine.Host.Platform!;
-            var slow = new SlowMachine<int>(last: null, () => counter, platform, () => Timeout / 100)
-            {
-                BatchGrows = () => situations.Reach(Situation.CommandsBatched),
-            };
-            replica = await store.Node.StartOwnedGroupAsync(
-                _group, OptionsOfFounder(machine), new AsyncMachine<int>(slow, platform), null, createOwner: null);
-        });
+        machine.Post(async _ => replica = await StartSlowAsync(machine, counter, OptionsOfFounder(machine)));
         return new Server(machine, replica!, counter);
+    }
+
+    private Task<Replica<int>> StartSlowAsync(Machine machine, CommandCounter counter, ReplicaOptions options)
+    {
+        var platform = machine.Host.Platform!;
+        var slow = new SlowMachine<int>(last: null, () => counter, platform, () => Timeout / 100)
+        {
+            BatchGrows = () => situations.Reach(Situation.CommandsBatched),
+        };
+        return machine.Server!.Node.StartOwnedGroupAsync(
+            _group, options, new AsyncMachine<int>(slow, platform), null, createOwner: null);
     }
 
     private ReplicaOptions OptionsOfFounder(Machine machine) => machine.Options.Replica with
