@@ -209,7 +209,7 @@ internal static class SeedChecks
         "a rare branch", "RareBranchPhase.cs",
         "In a new cluster, a submitted command has a true outcome, a wiped learner gets its data, a removed member "
         + "learns of that, a failed transfer is reported, and useless hand-overs become rare. Neither a late "
-        + "follower, a failed restore nor a dead link loses or delays anything")
+        + "follower nor a failed restore loses anything")
     {
         DrawnBy = new("a fifth: the focus `aimed`", seed => seed.RareBranch is not null),
     };

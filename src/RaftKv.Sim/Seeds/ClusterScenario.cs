@@ -149,6 +149,6 @@ internal sealed class ClusterScenario(ClassUnderTest? tested = null, Action<SimW
         SeedChecks.SickMinority.Run(run, settings, () => new SickMinorityPhase(run, settings.SickMinority!).Run());
         SeedChecks.Hiccups.Run(run, settings, () => new HiccupPhase(run.World, settings.Hiccup!, situations).Run());
         SeedChecks.RareBranches.Run(
-            run, settings, () => new RareBranchPhase(run.World, settings.RareBranch!.Value, situations).Run());
+            run, settings, () => new RareBranchPhase(run.World, situations).Run(settings.RareBranch!.Value));
     }
 }

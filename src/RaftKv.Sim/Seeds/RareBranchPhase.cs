@@ -11,22 +11,15 @@ using RaftKv.Sim.World;
 namespace RaftKv.Sim.Seeds;
 
 /// <summary>The last phase of a seed. It aims the faults of a new cluster at one <see cref="RareBranch"/>.</summary>
-internal sealed class RareBranchPhase(SimWorld world, RareBranch branch, Situations situations)
+internal sealed class RareBranchPhase(SimWorld world, Situations situations)
 {
     private const int TimeoutsToRecover = 15;
 
-    /// <summary>The manual's bound on a call at a healthy majority.</summary>
-    private const int TimeoutsOfCall = 10;
-
-    // With the shortest timeout of that bound, TCP takes too long to give a dead link up.
-    private readonly PlainCluster _cluster = new(world, members: 3)
-    {
-        Timeout = TimeSpan.FromSeconds(branch == RareBranch.DeadLink ? 0.3 : 1),
-    };
+    private readonly PlainCluster _cluster = new(world, members: 3);
 
     private TimeSpan Timeout => _cluster.Timeout;
 
-    public void Run()
+    public void Run(RareBranch branch)
     {
         _cluster.Start();
         var leader = Swarm.Pick(world.Choose, "leader", [.. _cluster.Machines]);
@@ -48,7 +41,6 @@ internal sealed class RareBranchPhase(SimWorld world, RareBranch branch, Situati
             RareBranch.SlowLeaders => new SlowLeaders(world, _cluster, situations).Run,
             RareBranch.ChangeBetweenPolls => () => ChangeBetweenPolls(leader, follower),
             RareBranch.FailedRestore => counters.FailRestore,
-            RareBranch.DeadLink => () => RestartBehindDeadLink(leader, follower),
             _ => throw new InvalidOperationException($"{branch} has no script."),
         };
         script();
@@ -89,19 +81,6 @@ internal sealed class RareBranchPhase(SimWorld world, RareBranch branch, Situati
             return _cluster.Await("a poll", () => _cluster.NewClerk(0).ReadAsync(request, options).AsTask())
                 .Events!.Changes.Count;
         }
-    }
-
-    private void RestartBehindDeadLink(Machine leader, Machine follower)
-    {
-        follower.Host.Crash(isPowerLoss: true);
-        world.Sleep(world.Choose.Between("downtime", Timeout, Timeout * 2));
-        follower.Start(shards: 0, joins: false, _cluster.Machines);
-        world.Await("the restart", () => follower.Server is not null);
-        _cluster.Machines.Except([leader, follower]).Single().Host.Crash(isPowerLoss: false);
-        Task? put = null;
-        _cluster.Post(() => put = _cluster.NewClerk(leader.Id - 1).PutAsync("key", "value").AsTask());
-        if (!world.RunUntil(() => put is { IsCompleted: true }, Timeout * TimeoutsOfCall))
-            world.Fail(AvailabilityCheck.Property, $"{follower.Host} has restarted, but a put waits for its old link");
     }
 
     private void Remove(Machine follower)

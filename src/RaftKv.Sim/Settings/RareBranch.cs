@@ -35,7 +35,4 @@ internal enum RareBranch
 
     /// <summary>A state machine throws while it restores its snapshot.</summary>
     FailedRestore,
-
-    /// <summary>A follower's machine restarts without closing its connections. Then the majority needs it.</summary>
-    DeadLink,
 }

@@ -113,7 +113,8 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
             return;
         foreach (var other in _servers.Values)
             other.NextStray = 0;
-        var victim = _servers[members[Choose.Choose("server", members.Length)]];
+        var changed = members[Choose.Choose("server", members.Length)];
+        var victim = _servers[changed];
         victim.NextStray = ++_lastStray;
         _isAtEnd = true;
         World.Await("a command beside a changed build", call(false));
@@ -130,6 +131,8 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
             World.Fail(Property, "one server has another state, but none notices that");
         }
 
+        if (!World.RunUntil(() => Differs(changed) || !IsOutvoted(changed), _timeout * Patience))
+            World.Fail(Property, $"all other voters differ from {changed.Replica.Raft.Id}, but it goes on");
         var isAnswered = call(true);
         World.Sleep(_timeout * 2);
         Repair();
@@ -211,6 +214,15 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
     private static long StrayOf(KvServer server) => ((Ledger)CheckedClass.ValueOf(server.StateMachine)).Stray;
 
     private static bool Leads(KvServer server) => server.Replica.Raft.Role == Role.Leader;
+
+    /// <summary>Whether a running server has another state than all other voters, and those are two or more.</summary>
+    private bool IsOutvoted(KvServer server)
+    {
+        var voters = server.Replica.Raft.Configuration.Voters.Except([server.Replica.Raft.Id]).ToList();
+        var others = Array.FindAll(Members, other => voters.Contains(other.Replica.Raft.Id));
+        return Members.Contains(server) && voters.Count > 1 && others.Length == voters.Count
+            && Array.TrueForAll(others, other => StrayOf(other) != StrayOf(server));
+    }
 
     private void Watch(KvServer server)
     {

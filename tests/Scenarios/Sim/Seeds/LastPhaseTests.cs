@@ -40,7 +40,7 @@ public sealed class LastPhaseTests
     {
         var world = NewWorld();
 
-        new RareBranchPhase(world, Enum.Parse<RareBranch>(name), new Situations()).Run();
+        new RareBranchPhase(world, new Situations()).Run(Enum.Parse<RareBranch>(name));
 
         Assert.Null(world.Failure);
     }
