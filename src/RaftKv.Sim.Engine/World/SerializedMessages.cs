@@ -23,6 +23,8 @@ internal sealed class SerializedMessages(Scheduler scheduler, MessageSerializer 
         "Make it a public property that can be set, or mark it with [JsonInclude], or with [JsonIgnore] if it need "
         + "not arrive. A tuple needs a record in its place";
 
+    private readonly Dictionary<Type, FieldInfo[]> _arriving = [];
+
     /// <summary>Serializes the user's object in a message.</summary>
     /// <returns>Makes a new copy of the message for each call.</returns>
     public Func<object> Write(object message)
@@ -36,7 +38,7 @@ internal sealed class SerializedMessages(Scheduler scheduler, MessageSerializer 
     }
 
     /// <returns>The path to the first difference, with both values and a remedy; null if there is none.</returns>
-    private static string? DifferenceOf(object? sent, object? copy, int depth)
+    private string? DifferenceOf(object? sent, object? copy, int depth)
     {
         if (depth-- == 0 || ReferenceEquals(sent, copy))
             return null;
@@ -58,24 +60,28 @@ internal sealed class SerializedMessages(Scheduler scheduler, MessageSerializer 
                 + "list that in a [JsonDerivedType] of its base type";
         if (type.IsEnum || (type.IsIn(nameof(System)) && !type.IsGenericType))
             return sent.Equals(copy) ? null : Unequal(sent, copy);
-        return ObjectFields.Of(type).Where(MustArrive)
+        if (!_arriving.TryGetValue(type, out var fields))
+            fields = _arriving[type] = Array.FindAll(ObjectFields.Of(type), MustArrive);
+        return fields
             .Select(field => DifferenceOf(field.GetValue(sent), field.GetValue(copy), depth) is { } rest
                 ? $".{ObjectFields.NameOf(field)}{rest}"
                 : null)
             .FirstOrDefault(difference => difference is not null);
     }
 
-    private static string? DifferenceOfItems(IEnumerable sent, IEnumerable copy, int depth)
+    private string? DifferenceOfItems(IEnumerable sent, IEnumerable copy, int depth)
     {
         List<object?> items = [.. sent.Cast<object?>()], copies = [.. copy.Cast<object?>()];
         if (items.Count != copies.Count)
             return $" has the length {items.Count}, but arrives with {copies.Count}. {HowToInclude}";
         var isUnordered = sent is IDictionary || Array.Exists(
             sent.GetType().GetInterfaces(), each => each.Name is "ISet`1" or "IReadOnlyDictionary`2");
+        // A table may arrive in another order. An item's copy usually has its hash, which spares the search.
+        var byHash = isUnordered ? copies.ToLookup(other => other?.GetHashCode()) : null;
         foreach (var (index, item) in items.Index())
         {
-            if (DifferenceOf(item, copies[index], depth) is { } rest
-                && !(isUnordered && copies.Exists(other => DifferenceOf(item, other, depth) is null)))
+            if (DifferenceOf(item, copies[index], depth) is { } rest && byHash?[item?.GetHashCode()].Concat(copies)
+                .Any(other => DifferenceOf(item, other, depth) is null) != true)
                 return $"[{index}]{rest}";
         }
 

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json.Serialization;
 using RaftKv.Platform;
 using RaftKv.Sim;
@@ -26,6 +27,22 @@ public sealed partial class SerializedMessageTests
     [MemberData(nameof(Slips))]
     public void A_message_that_would_not_arrive_whole_fails_the_seed(string slip) =>
         Assert.Contains(_slips[slip].Failure, Send(_slips[slip].Message).Violation, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_table_in_another_order_is_not_searched_for_each_item()
+    {
+        const int Items = 1000;
+        var table = new ConcurrentDictionary<string, int>(
+            Enumerable.Range(0, Items).Select(number => KeyValuePair.Create($"key {number}", number)));
+        foreach (var key in table.Keys.Take(Items / 2))
+            table[$"moved {key}"] = table.TryRemove(key, out var number) ? number : 0;
+        Assert.Null(Send(new Table([])).Violation);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        Assert.Null(Send(new Table(table)).Violation);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, Items, Items * 20_000);
+    }
 
     [Fact]
     public void The_receiver_gets_a_copy_from_the_moment_of_sending()
@@ -75,6 +92,8 @@ public sealed partial class SerializedMessageTests
     internal union Choice(int, string);
 
     internal sealed record Box<T>(T Item);
+
+    internal sealed record Table(ConcurrentDictionary<string, int> Items);
 
     internal record Shape;
 
