@@ -77,16 +77,20 @@ internal sealed class SerializedMessages(Scheduler scheduler, MessageSerializer 
         var isUnordered = sent is IDictionary || Array.Exists(
             sent.GetType().GetInterfaces(), each => each.Name is "ISet`1" or "IReadOnlyDictionary`2");
         // A table may arrive in another order. An item's copy usually has its hash, which spares the search.
-        var byHash = isUnordered ? copies.ToLookup(other => other?.GetHashCode()) : null;
+        var byHash = isUnordered ? copies.ToLookup(HashOf) : null;
         foreach (var (index, item) in items.Index())
         {
-            if (DifferenceOf(item, copies[index], depth) is { } rest && byHash?[item?.GetHashCode()].Concat(copies)
+            if (DifferenceOf(item, copies[index], depth) is { } rest && byHash?[HashOf(item)].Concat(copies)
                 .Any(other => DifferenceOf(item, other, depth) is null) != true)
                 return $"[{index}]{rest}";
         }
 
         return null;
     }
+
+#pragma warning disable RS0030 // It decides only where a search begins, and not what that finds.
+    private static int HashOf(object? item) => item?.GetHashCode() ?? 0;
+#pragma warning restore RS0030
 
     /// <summary>A private field that only the object itself can assign is often a cache.</summary>
     private static bool MustArrive(FieldInfo field)
