@@ -120,6 +120,6 @@ public sealed partial class SerializedMessageTests
 
     [JsonSerializable(typeof(Vote)), JsonSerializable(typeof(Counter)), JsonSerializable(typeof(Rich))]
     [JsonSerializable(typeof(Box<(int, int)>)), JsonSerializable(typeof(Box<Shape>))]
-    [JsonSerializable(typeof(Box<Vote[]>)), JsonSerializable(typeof(Box<string>))]
+    [JsonSerializable(typeof(Box<Vote[]>)), JsonSerializable(typeof(Box<string>)), JsonSerializable(typeof(Table))]
     internal sealed partial class Messages : JsonSerializerContext;
 }
