@@ -2,6 +2,7 @@ using RaftKv.Consensus;
 using RaftKv.Platform;
 using RaftKv.Sim.Checks;
 using RaftKv.Sim.Clients;
+using RaftKv.Sim.Cluster;
 using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
@@ -27,7 +28,9 @@ internal sealed class EmbeddedSimulation(ScenarioRun run, SeedConfiguration conf
         _cluster.Start(_cluster.Programs, inits: true);
         run.Repeat("write", _cluster.Client, configuration.ElectionTimeout / 2, WriteAsync);
         run.RunWithFaults([.. _cluster.Programs.Select(program => program.Host)]);
-        _cluster.AwaitStart(_cluster.Programs);
+        // The scripts take one member away, so they count on both others.
+        run.World.Await("the catch-up of all members", () => _cluster.Programs.All(program =>
+            _cluster.Groups.All(group => program.Node?.Find(group) is { Condition.HasServed: true })));
 
         var choose = run.World.Decisions.Stream(Lanes.Cluster.Administrator);
         var lives = new EmbeddedLives(_cluster, choose);
