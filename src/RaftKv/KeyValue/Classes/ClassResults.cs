@@ -67,6 +67,7 @@ internal sealed class ClassResults
 
     public void ForgetUnconfirmed()
     {
+        _doubtsDigest |= _spelled > 0;
         _unconfirmed.Clear();
         _spelled = 0;
     }
