@@ -49,6 +49,20 @@ public sealed class SavedValuesTests
     });
 
     [Fact]
+    public void A_value_may_move_to_the_scratch_file_while_it_is_read_from_the_snapshot() => Rig.Run(async rig =>
+    {
+        await RestartAsync(rig, memoryBytes: long.MaxValue);
+        var value = Store.State.Store.Find("1")!.Movable!;
+        var load = value.LoadAsync(isKept: false);
+
+        value.Read();
+        var move = MovableBytes.MoveToDiskAsync(value.Space, [value]);
+
+        Assert.Equal(ValueBytes, (await load)!.Value.Count);
+        await move;
+    });
+
+    [Fact]
     public void A_replaced_snapshot_stays_and_counts_until_its_values_are_copied() => Rig.Run(async rig =>
     {
         await RestartAsync(rig, memoryBytes: long.MaxValue);

@@ -156,8 +156,10 @@ internal sealed class MovableBytes
             return new(_bytes, _start, _length);
         if (_space.IsClosed || _extent is not { } extent)
             return null;
+        // Bytes of a snapshot may meanwhile move to the scratch file, which gives them another checksum.
+        var checksum = _checksum;
         var bytes = await _space.ReadAsync(extent, _length);
-        Verify(bytes, extent);
+        Verify(bytes, extent, checksum);
         if (isKept && _extent is not null && !_space.IsClosed)
             Keep(bytes);
         return bytes;
@@ -168,7 +170,7 @@ internal sealed class MovableBytes
     {
         if (_extent is not { } extent || !IsSaved || _space.IsClosed)
             return;
-        Verify(bytes, extent);
+        Verify(bytes, extent, _checksum);
         Enter(bytes);
     }
 
@@ -302,12 +304,12 @@ internal sealed class MovableBytes
             _space.Read(_extent!.Value, bytes);
         else if (!_space.TryRead(_extent!.Value, bytes))
             reader.Miss(this, isKept);
-        Verify(bytes, _extent.Value);
+        Verify(bytes, _extent.Value, _checksum);
     }
 
-    private void Verify(ReadOnlySpan<byte> bytes, int extent)
+    private void Verify(ReadOnlySpan<byte> bytes, int extent, ulong checksum)
     {
-        if (ChecksumOf(bytes, extent) != _checksum)
+        if (ChecksumOf(bytes, extent) != checksum)
             throw new IOException($"{_space.NameOf(extent)}: the disk returned other bytes than were written.");
     }
 }
