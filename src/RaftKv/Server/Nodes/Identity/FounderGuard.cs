@@ -134,12 +134,12 @@ internal sealed partial class FounderGuard
         string[] addresses = Raft.Configuration.Find(sender) is { } known && known.Address != address
             ? [address, known.Address]
             : [address];
-        for (var attempt = 0; IsUndecided; attempt++)
+        for (var attempt = 0; IsOutside(); attempt++)
         {
             var asked = addresses[attempt % addresses.Length];
             var status = await _channels.AskStatusAsync(asked, Raft.Options.MemberCallTimeout);
             // The sender may have lost its own directory since its message, and then knows nothing about that cluster.
-            if (IsUndecided && status?.Id == sender && status.Incarnation == incarnation)
+            if (IsOutside() && status?.Id == sender && status.Incarnation == incarnation)
             {
                 // Any other server may be the remains of a cluster that the operator has replaced on purpose.
                 if (KnowsOtherDirectory(status) && status.Role == Role.Leader)
@@ -162,6 +162,9 @@ internal sealed partial class FounderGuard
 
             await Task.Delay(Raft.Options.ElectionTimeout, _platform.Time);
         }
+
+        // An earlier message of the caller may arrive late with its proposal. A record may then mean this directory.
+        bool IsOutside() => IsUndecided && _incarnations.Stamp.Incarnation != incarnation;
     }
 
     /// <summary>A node that has left the controller has no record, but may still vote in its shards.</summary>
