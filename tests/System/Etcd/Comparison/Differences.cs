@@ -107,7 +107,8 @@ internal static class Differences
             "limits keys, values and key history."
             + " [The memory](../operate/sizing.md#how-much-memory-a-store-needs) may set"
             + " a lower limit. A refused write changes nothing"),
-        new("alarms", "NOSPACE lets nested puts through. CORRUPT stops leases from expiring",
+        new("alarms",
+            "NOSPACE lets nested puts through, except in the latest releases. CORRUPT stops leases from expiring",
             "NOSPACE refuses them, and leases expire, so locks stay safe"),
         new("a connection whose client certificate expires", "stays open",
             "is closed. Its streams end with `Unavailable`, so a client with a renewed certificate resumes them"),
