@@ -76,16 +76,18 @@ internal sealed class SerializedMessages(Scheduler scheduler, MessageSerializer 
             return $" has the length {items.Count}, but arrives with {copies.Count}. {HowToInclude}";
         var isUnordered = sent is IDictionary || Array.Exists(
             sent.GetType().GetInterfaces(), each => each.Name is "ISet`1" or "IReadOnlyDictionary`2");
-        // A table may arrive in another order. An item's copy usually has its hash, which spares the search.
         var byHash = isUnordered ? copies.ToLookup(HashOf) : null;
         foreach (var (index, item) in items.Index())
         {
-            if (DifferenceOf(item, copies[index], depth) is { } rest && byHash?[HashOf(item)].Concat(copies)
-                .Any(other => DifferenceOf(item, other, depth) is null) != true)
+            if (DifferenceOf(item, copies[index], depth) is { } rest && !ArrivesElsewhere(item))
                 return $"[{index}]{rest}";
         }
 
         return null;
+
+        // A table may arrive in another order. A copy usually has the hash of its item, so the search begins there.
+        bool ArrivesElsewhere(object? item) => byHash is not null
+            && byHash[HashOf(item)].Concat(copies).Any(other => DifferenceOf(item, other, depth) is null);
     }
 
 #pragma warning disable RS0030 // It decides only where a search begins, and not what that finds.

@@ -83,8 +83,8 @@ internal sealed class CounterScripts(SimWorld world, PlainCluster cluster, Situa
         step = null;
         machine.Host.Post(() => step = StartSlowAsync(machine, new() { FailsToRestore = true }, options));
         world.Await("a start with a restore that fails", () => step is { IsCompleted: true });
-        if (step!.Exception is null)
-            world.Fail(TallyService.Property, $"{machine.Host} has started, although its restore has failed");
+        if (step!.Exception?.InnerException?.GetBaseException() is not InvalidDataException)
+            world.Fail(TallyService.Property, $"the start of {machine.Host} does not end with its restore's failure");
         situations.Reach(Situation.RestoreFails);
 
         var counter = new CommandCounter();

@@ -280,7 +280,7 @@ public sealed class RaftNode : IDisposable
             replica = await ReplicaStart.RunAsync(
                 name, options, recovered, _platform, machine, _turnMemory, peers, observer, createOwner);
         }
-        catch when (!_disposed && !storage.HasFailed)
+        catch when (!_disposed && storage.Failure is null)
         {
             // The next start on this node must find the data again.
             await storage.CloseGroupAsync(stored, recovered.State.Entries);

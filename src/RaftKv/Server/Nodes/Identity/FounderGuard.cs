@@ -163,7 +163,7 @@ internal sealed partial class FounderGuard
             await Task.Delay(Raft.Options.ElectionTimeout, _platform.Time);
         }
 
-        // An earlier message of the caller may arrive late with its proposal. A record may then mean this directory.
+        // A late message may bring the proposal of that incarnation. The leader may then record this very directory.
         bool IsOutside() => IsUndecided && _incarnations.Stamp.Incarnation != incarnation;
     }
 
