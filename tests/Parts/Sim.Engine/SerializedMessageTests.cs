@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text.Json.Serialization;
 using RaftKv.Platform;
 using RaftKv.Sim;
@@ -32,10 +31,9 @@ public sealed partial class SerializedMessageTests
     public void A_table_in_another_order_is_not_searched_for_each_item()
     {
         const int Items = 1000;
-        var table = new ConcurrentDictionary<string, int>(
-            Enumerable.Range(0, Items).Select(number => KeyValuePair.Create($"key {number}", number)));
-        foreach (var key in table.Keys.Take(Items / 2))
-            table[$"moved {key}"] = table.TryRemove(key, out var number) ? number : 0;
+        // The copy has the default order.
+        var table = new SortedDictionary<int, int>(
+            Enumerable.Range(0, Items).ToDictionary(key => key), Comparer<int>.Create((one, other) => other - one));
         Assert.Null(Send(new Table([])).Violation);
         var before = GC.GetAllocatedBytesForCurrentThread();
 
@@ -93,7 +91,7 @@ public sealed partial class SerializedMessageTests
 
     internal sealed record Box<T>(T Item);
 
-    internal sealed record Table(ConcurrentDictionary<string, int> Items);
+    internal sealed record Table(SortedDictionary<int, int> Items);
 
     internal record Shape;
 
