@@ -34,12 +34,14 @@ public sealed partial class SerializedMessageTests
         // The copy has the default order.
         var table = new SortedDictionary<int, int>(
             Enumerable.Range(0, Items).ToDictionary(key => key), Comparer<int>.Create((one, other) => other - one));
-        Assert.Null(Send(new Table([])).Violation);
-        var before = GC.GetAllocatedBytesForCurrentThread();
+        long bytes = 0;
 
-        Assert.Null(Send(new Table(table)).Violation);
+        var result = Send(
+            new Table(table), before: () => bytes = -GC.GetAllocatedBytesForCurrentThread(),
+            after: () => bytes += GC.GetAllocatedBytesForCurrentThread());
 
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, Items, Items * 20_000);
+        Assert.Null(result.Violation);
+        Assert.InRange(bytes, Items, Items * 20_000);
     }
 
     [Fact]
@@ -71,7 +73,8 @@ public sealed partial class SerializedMessageTests
         Assert.Contains(failure, result.Violation, StringComparison.Ordinal);
     }
 
-    private static SeedResult Send(object message, Action? after = null, Action<object>? receive = null)
+    private static SeedResult Send(
+        object message, Action? before = null, Action? after = null, Action<object>? receive = null)
     {
         return Calm(run =>
         {
@@ -82,6 +85,7 @@ public sealed partial class SerializedMessageTests
         async Task RunAsync(INode node, NodePlatform platform)
         {
             node.On<object>((_, copy) => receive?.Invoke(copy));
+            before?.Invoke();
             node.Send("a", message);
             after?.Invoke();
         }
