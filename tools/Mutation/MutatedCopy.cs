@@ -48,13 +48,13 @@ internal sealed partial class MutatedCopy(string directory)
     }
 
     /// <summary>Copies the last commit of a repository and builds it with mutants.</summary>
-    public static MutatedCopy Build(string repository, string directory, int count, long draw)
+    public static MutatedCopy Build(string repository, string directory, int count, long draw, ISet<string>? places)
     {
         var copy = new MutatedCopy(directory);
         _ = Run("git", ["clone", "--quiet", "--shared", repository, directory]);
         if (!Directory.Exists(Path.Combine(directory, "src/RaftKv")))
             throw new InvalidOperationException($"{repository} is not the root of a clone of RaftKv.");
-        copy.Plant(count, draw);
+        copy.Plant(count, draw, places);
         copy.LeaveOutErrors(copy.Compile("tools/Mutation"));
         return copy;
     }
@@ -76,7 +76,7 @@ internal sealed partial class MutatedCopy(string directory)
         "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false", "-p:GenerateDocumentationFile=false",
     ]);
 
-    private void Plant(int count, long draw)
+    private void Plant(int count, long draw, ISet<string>? places)
     {
         // First, so that the switch itself has no mutants.
         var sources = new Sources(directory);
@@ -123,7 +123,7 @@ internal sealed partial class MutatedCopy(string directory)
             }
 
             """);
-        var all = Mutate(sources);
+        var all = Mutate(sources).FindAll(mutant => places?.Contains(mutant.Place) ?? true);
         var drawn = Mutant.Draw(all, count, draw);
         _planted.UnionWith(drawn.Select(mutant => mutant.Id));
         _compared.UnionWith(_planted);

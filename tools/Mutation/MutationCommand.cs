@@ -26,6 +26,7 @@ internal static class MutationCommand
             Description = "The folders whose tests judge the survivors, such as Consensus,Rpc,Storage.",
             DefaultValueFactory = _ => "",
         };
+        var since = new Option<string?>("--since") { Description = "Mutate only the lines changed since this commit." };
         var file = new Argument<string>("FILE") { Description = "The mutants that each seed reaches." };
         var ids = new Argument<int[]>("ID") { Description = "The mutants to judge." };
         var reach = new Command("reach", "Find out which mutants each seed reaches.") { seeds, file };
@@ -37,24 +38,27 @@ internal static class MutationCommand
         search.SetAction(parsed => SearchJudge.Run(parsed.GetRequiredValue(ids)));
         var root = new RootCommand("Counts how many small mistakes in the libraries the sweep notices.")
         {
-            count, draw, runs, seeds, require, tests, output, reach, judge, search,
+            count, draw, since, runs, seeds, require, tests, output, reach, judge, search,
         };
         root.SetAction(parsed => Score(
-            parsed.GetValue(count), parsed.GetValue(draw), parsed.GetValue(runs), parsed.GetValue(seeds),
-            parsed.GetRequiredValue(tests), parsed.GetRequiredValue(output), parsed.GetValue(require)));
+            parsed.GetValue(count), parsed.GetValue(draw), parsed.GetValue(since), parsed.GetValue(runs),
+            parsed.GetValue(seeds), parsed.GetRequiredValue(tests), parsed.GetRequiredValue(output),
+            parsed.GetValue(require)));
         return root.Parse(arguments).Invoke();
     }
 
     private static Option<int> Number(string name, int normal, string description) =>
         new(name) { Description = description, DefaultValueFactory = _ => normal };
 
-    private static int Score(int count, int draw, int runs, int seeds, string tests, string output, int leastPercent)
+    private static int Score(
+        int count, int draw, string? since, int runs, int seeds, string tests, string output, int leastPercent)
     {
         var directory = Directory.CreateTempSubdirectory("raftkv-mutants").FullName;
         try
         {
+            var places = since is null ? null : ChangedLines.Since(since);
             // Some do not compile, and no seed reaches some.
-            var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory, 2 * count, draw);
+            var copy = MutatedCopy.Build(Directory.GetCurrentDirectory(), directory, 2 * count, draw, places);
             var bySeeds = Path.Combine(directory, "seeds.txt");
             RunToEnd(copy, "reach", "--seeds", $"{seeds}", bySeeds);
             var reached = SeedReach.Read(bySeeds).SelectMany(seed => seed.Differences.Keys).ToHashSet();
