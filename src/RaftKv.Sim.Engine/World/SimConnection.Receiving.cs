@@ -74,7 +74,7 @@ internal sealed partial class SimConnection
     /// <summary>Handles a packet for an incarnation that has ended.</summary>
     public void ArriveAtDeadProcess(Packet packet)
     {
-        var isHostUp = _fabric.IsHostUp(_owner.Loop.Index);
+        var isHostUp = _fabric.IsHostUp(_owner.Loop.Index) && !HasVanished;
         if (isHostUp && _peer._outgoing.IsUp)
         {
             AnswerForNobody(packet);

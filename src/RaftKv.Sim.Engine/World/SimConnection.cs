@@ -65,6 +65,9 @@ internal sealed partial class SimConnection : SimEvent, IConnection
     /// <summary>True if the other end is closed, and this one does not know it yet.</summary>
     public bool IsHalfOpen => IsOpen && _peer._state == State.Closed;
 
+    /// <summary>Whether the host of this dead end has another IP address by now, so that nobody resets it.</summary>
+    public bool HasVanished { get; set; }
+
     /// <summary>Null unless <see cref="NetworkOptions.IsLikeLinux"/> is set.</summary>
     public TcpEnd? Tcp { get; private set; }
 

@@ -231,7 +231,8 @@ internal static class SeedChecks
 
     public static SeedCheck Latency { get; } = new(
         "latency without faults", "CalmCheck.cs",
-        "With fast links and disks, no read, commit or transfer waits for a timer. A Clerk leaves a hanging leader")
+        "With fast links and disks, no read, commit or transfer waits for a timer. A Clerk leaves a hanging leader. "
+        + "A follower that moves to another host is back before TCP gives up")
     {
         DrawnBy = _inspected,
         Excludes =

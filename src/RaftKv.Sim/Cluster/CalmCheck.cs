@@ -4,6 +4,7 @@ using RaftKv.KeyValue;
 using RaftKv.Platform;
 using RaftKv.Rpc;
 using RaftKv.Server;
+using RaftKv.Sim.Settings;
 using RaftKv.Sim.World;
 
 namespace RaftKv.Sim.Cluster;
@@ -20,6 +21,9 @@ internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan tim
     // In election time-outs. The Clerk asks for another leader after a tenth of an attempt.
     private const int Attempt = 30;
     private const int ToAnswer = 8;
+
+    /// <summary>A voter dials in when it asks for votes, which is after two election time-outs at most.</summary>
+    private const int ToReturn = 4;
 
     /// <summary>A turn may begin a millisecond late, and a leader announces a commit after another one.</summary>
     private static readonly TimeSpan _moment = TimeSpan.FromMilliseconds(12);
@@ -71,8 +75,11 @@ internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan tim
         Require("a read", _host, () => clerk.GetAsync("k0").AsTask(), _moment);
         Require("a commit", leader.Host, () => server.ProposeAsync(_write).AsTask(), _moment);
         RequireApplied(members, raft.CommitIndex);
-        if (world.Choose.Choose("transfer", 3) == 0)
+        var ending = world.Choose.Choose("ending", 4);
+        if (ending == 0)
             Transfer(leader, members);
+        else if (ending == 1)
+            MoveFollower(leader, members);
         else
             HangLeader(leader, clerk);
         return true;
@@ -115,6 +122,21 @@ internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan tim
         Require("a transfer of leadership", leader.Host, async () => await replica.TransferAsync(), _moment);
         if (world.RunUntil(() => Followers(members, term) == members.Members.Count, _moment))
             RequireApplied(members, firstOfSuccessor);
+    }
+
+    /// <summary>A follower returns on another host, as a pod does. Its leader must not wait for TCP to give up.</summary>
+    private void MoveFollower(Machine leader, Configuration members)
+    {
+        var followers = Servers.Where(each => each != leader.Server && members.Find(each.Replica.Raft.Id) is not null);
+        var moved = cluster.MachineOf(Swarm.Pick(world.Choose, "follower", [.. followers]));
+        foreach (var connection in moved.Host.Connections)
+            connection.HasVanished = true;
+        moved.Host.Crash(isPowerLoss: true);
+        world.RunFor(timeout / 2);
+        moved.Host.StartIfDown();
+        world.Await($"the start of {moved.Address}", () => moved.Server is not null);
+        if (!world.RunUntil(() => moved.Server is { Replica.Raft.Leader.Value: > 0 }, timeout * ToReturn))
+            world.Fail(Property, $"{moved.Address} has moved, and hears no leader for {ToReturn} election time-outs");
     }
 
     /// <summary>The Clerk has a long time-out for an attempt, and must not need it.</summary>

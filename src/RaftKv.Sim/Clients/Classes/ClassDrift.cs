@@ -133,6 +133,8 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
 
         if (!World.RunUntil(() => Differs(changed) || !IsOutvoted(changed), _timeout * Patience))
             World.Fail(Property, $"all other voters differ from {changed.Replica.Raft.Id}, but it goes on");
+        if (Differs(changed) && Choose.Choose("restarts", 2) == 0)
+            RestartFromSnapshot(changed);
         var isAnswered = call(true);
         World.Sleep(_timeout * 2);
         Repair();
@@ -222,6 +224,21 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
         var others = Array.FindAll(Members, other => voters.Contains(other.Replica.Raft.Id));
         return Members.Contains(server) && voters.Count > 1 && others.Length == voters.Count
             && Array.TrueForAll(others, other => StrayOf(other) != StrayOf(server));
+    }
+
+    /// <summary>The log behind a snapshot no longer shows a difference, so the snapshot must.</summary>
+    private void RestartFromSnapshot(KvServer server)
+    {
+        var machine = _cluster.MachineOf(server);
+        var (stray, known) = (StrayOf(server), server.Replica.Applied);
+        machine.Host.Post(() => server.Replica.Snapshots.TakeNow());
+        if (!World.RunUntil(() => server.Replica.Raft.Snapshot.Index >= known, _timeout * Patience) || !Differs(server))
+            return;
+        machine.Host.Crash(isPowerLoss: false);
+        machine.Host.StartIfDown();
+        World.Await($"the start of {machine.Address}", () => machine.Server?.Replica.Applied >= known);
+        if (machine.Server is { } restarted && StrayOf(restarted) == stray && !Differs(restarted))
+            World.Fail(Property, $"{restarted.Replica.Raft.Id} has forgotten in a restart that it differs");
     }
 
     private void Watch(KvServer server)
