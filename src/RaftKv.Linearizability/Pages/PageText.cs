@@ -12,6 +12,20 @@ internal static partial class PageText
     private const string RightToLeftLetter =
         @"(?:[\u0590-\u08FF\uFB1D-\uFDFF\uFE70-\uFEFC]|[\uD802\uD803\uD83A\uD83B][\uDC00-\uDFFF])";
 
+    /// <summary>The Greek and Cyrillic letters that most fonts draw like Latin ones.</summary>
+    private const string LikeLatin = "ΑΒΕΖΗΙΚΜΝΟΡΤΥΧνοАВЕЅІЈКМНОРСТХаеѕіјорсух";
+
+    private const string UnlikeLatin = $@"[\u0370-\u052F-[{LikeLatin}]]";
+
+    /// <summary>Such a letter is escaped unless it stands in words that are plainly Greek or Cyrillic.</summary>
+    private const string Disguised =
+        $"(?<!{UnlikeLatin}[ {LikeLatin}]{{0,20}})[{LikeLatin}](?![ {LikeLatin}]{{0,20}}{UnlikeLatin})";
+
+    /// <summary>
+    /// A joiner or a variation selector after a Latin letter is not seen, and an accent looks like the composed letter.
+    /// </summary>
+    private const string Attached = @"(?<![^ -~])[\u200C\u200D]|(?<=[A-Za-z])[\u0300-\u036F\uFE00-\uFE0F]";
+
     /// <summary>The content of an element.</summary>
     public static string Content(string text) => string.Concat(
         RightToLeftWords().Split(Visible(text)).Select(WebUtility.HtmlEncode)
@@ -32,9 +46,10 @@ internal static partial class PageText
             var code => $@"\U{code:X8}",
         });
 
-    /// <summary>The two joiners are left out, because they are part of Persian words and of emoji.</summary>
+    /// <summary>Elsewhere the two joiners stay, because they are part of Persian words and of emoji.</summary>
     [GeneratedRegex(
-        @"[\p{Cc}\p{Cf}\p{Z}\u034F\u115F\u1160\u17B4\u17B5\u2800\u3164\uFFA0-[ \u200C\u200D]]|\uDB40[\uDC00-\uDC7F]")]
+        @"[\p{Cc}\p{Cf}\p{Z}\u034F\u115F\u1160\u17B4\u17B5\u2800\u3164\uFFA0-[ \u200C\u200D]]|\uDB40[\uDC00-\uDC7F]"
+        + $"|{Attached}|{Disguised}")]
     private static partial Regex Invisible();
 
     [GeneratedRegex(@"\\(?=[xuU][0-9A-F]{2})")]

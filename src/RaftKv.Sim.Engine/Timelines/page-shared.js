@@ -26,8 +26,13 @@ export const showText = (element, text) => element.replaceChildren(...exactly(te
 
 // Users' keys and values appear exactly as they are, by the rules of PageText.cs. Line breaks stay.
 const blank = /[\p{Zs}\u034F\u115F\u1160\u17B4\u17B5\u2800\u3164\uFFA0\u{E0000}-\u{E007F}]/v.source;
-const invisible = new RegExp(
-  String.raw`[[[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u{10000}-\u{10FFFF}]]${blank}]--[ \n\u200C\u200D]]`, 'gv');
+const likeLatin = 'ΑΒΕΖΗΙΚΜΝΟΡΤΥΧνοАВЕЅІЈКМНОРСТХаеѕіјорсух';
+const unlikeLatin = String.raw`[[\u0370-\u052F]--[${likeLatin}]]`;
+const invisible = new RegExp([
+  String.raw`[[[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u{10000}-\u{10FFFF}]]${blank}]--[ \n\u200C\u200D]]`,
+  /(?<![^ -~])[\u200C\u200D]|(?<=[A-Za-z])[\u0300-\u036F\uFE00-\uFE0F]/v.source,
+  `(?<!${unlikeLatin}[ ${likeLatin}]{0,20})[${likeLatin}](?![ ${likeLatin}]{0,20}${unlikeLatin})`,
+].join('|'), 'gv');
 const rightToLeft = /[\u0590-\u08FF\uFB1D-\uFDFF\uFE70-\uFEFC\u{10800}-\u{10FFF}\u{1E800}-\u{1EFFF}]/v.source;
 const rightToLeftWords = new RegExp(`(${rightToLeft}(?:[^A-Za-z"=→\\n]*${rightToLeft})?)`, 'v');
 

@@ -78,6 +78,15 @@ public sealed partial class ExplanationPageTests(Browser browser) : IClassFixtur
     }
 
     [BrowserFact]
+    public async Task Letters_that_look_like_Latin_ones_are_shown_as_escapes()
+    {
+        await using var page = await ShowStaleReadAsync("k", LookAlikes.Text, "b");
+
+        var text = Assert.Single(await page.RenderedAsync(".why"));
+        Assert.Contains(LookAlikes.Shown, text, StringComparison.Ordinal);
+    }
+
+    [BrowserFact]
     public async Task The_parts_of_a_value_from_right_to_left_keep_their_order()
     {
         await using var page = await ShowStaleReadAsync("תל-אביב", "ג'ירפה", "مرحبا 123 بالعالم");

@@ -32,6 +32,18 @@ public sealed class MutatorTests
         """;
 
     [Fact]
+    public void The_changed_lines_are_those_that_a_diff_adds() => Assert.Equal(
+        ["src/A.cs:4", "src/A.cs:10", "src/A.cs:11", "src/B.cs:1"],
+        ChangedLines.In("""
+            +++ b/src/A.cs
+            @@ -4 +4 @@ class A
+            @@ -7,2 +6,0 @@
+            @@ -9,0 +10,2 @@
+            +++ b/src/B.cs
+            @@ -0,0 +1 @@
+            """).ToArray());
+
+    [Fact]
     public void Every_mutant_has_a_switch_and_says_what_it_changes()
     {
         var (code, mutants) = Mutate(_ => true);

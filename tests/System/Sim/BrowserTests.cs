@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using PuppeteerSharp;
 using RaftKv.Rigs;
 using RaftKv.Sim;
+using RaftKv.Sim.Reports;
 using RaftKv.Sim.Seeds;
 using RaftKv.Sim.Timelines;
 using RaftKv.Sim.World;
@@ -216,6 +217,37 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
             Assert.EndsWith(Shown, Assert.Single(await page.RenderedAsync(part)), StringComparison.Ordinal);
         Assert.Equal([Shown], await TextsAsync(page, "#view .label.wrong"));
         await page.AssertLeftToRightAsync("p, pre, li, #tip, #view .label");
+    }
+
+    [BrowserFact]
+    public async Task Letters_that_look_like_Latin_ones_are_shown_as_escapes()
+    {
+        await using var page = await ShowAsync(_timeline with { Violation = LookAlikes.Text });
+
+        Assert.EndsWith(
+            LookAlikes.Shown, Assert.Single(await page.RenderedAsync("#violation")), StringComparison.Ordinal);
+    }
+
+    [BrowserFact]
+    public async Task A_report_begins_with_the_violation_and_what_it_takes_and_fits_a_phone()
+    {
+        var folder = Directory.CreateTempSubdirectory();
+        var file = Path.Combine(folder.FullName, "report.html");
+        Assert.True(FailureReport.Write(Clusters.Small(3) with { Until = "is Leader" }, file));
+        await using var page = await browser.ShowAsync(await File.ReadAllTextAsync(file), _problems);
+        folder.Delete(recursive: true);
+
+        foreach (var width in new[] { 1280, 390 })
+        {
+            await page.SetViewportAsync(new() { Width = width, Height = 800 });
+            var tops = await page.EvaluateExpressionAsync<double[]>("""
+                ['Violated', 'What it takes', 'Go on'].map(start => [...document.querySelectorAll('#violation, h2')]
+                  .find(each => each.textContent.startsWith(start)).getBoundingClientRect().top)
+                """);
+            Assert.InRange(tops[0], 0, 400);
+            Assert.Equal(tops.Order().Distinct(), tops);
+            Assert.InRange(await page.EvaluateExpressionAsync<int>("document.documentElement.scrollWidth"), 1, width);
+        }
     }
 
     private static Task<string[]> TextsAsync(IPage page, string selector) => page.EvaluateFunctionAsync<string[]>(

@@ -179,6 +179,18 @@ public sealed partial class PlayPageTests(Browser browser) : IClassFixture<Brows
 
         Assert.Equal("✗ reached", await play.TextAsync("#checks .broken"));
         Assert.Equal($"Violated: {failing.Run().Violation}", await play.TextAsync("#failure:not([hidden]) b"));
+        foreach (var (width, height) in new[] { (1280, 800), (390, 844) })
+        {
+            await play.Page.SetViewportAsync(new() { Width = width, Height = height });
+            Assert.Equal("rgb(200, 32, 44)", await play.Page.EvaluateExpressionAsync<string>("""
+                (mark => {
+                  mark.scrollIntoView({block: 'center'});
+                  const {x, y, width, height, right} = mark.getBoundingClientRect();
+                  const top = document.elementFromPoint(x + width / 2, y + height / 2);
+                  return right <= innerWidth && top === mark && getComputedStyle(mark).backgroundColor;
+                })(document.querySelector('#checks .broken'))
+                """));
+        }
     }
 
     [BrowserFact(needsChromium: true)]
