@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Collections.Frozen;
+using System.Collections.Immutable;
 using System.Collections.ObjectModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Numerics;
@@ -49,6 +50,62 @@ public sealed class ModernTypeTests
         Assert.True(Through<Outcome<List<Payment>>>(new List<Payment> { 7 }) is List<Payment> and [7]);
         Assert.True(Through<Outcome<Card>>(new Debit(3)) is Debit { Limit: 3 });
         Assert.Equal(1, Through(new Dictionary<Payment, int> { [new NoFunds(2)] = 1 })[new NoFunds(2)]);
+    }
+
+    [Fact]
+    public void A_case_may_be_an_array_a_nullable_number_or_a_base_type()
+    {
+        Assert.True(Through<Mixed>((int[])[1, 2]) is int[] and [1, 2]);
+        Assert.True(Through<Mixed>((string[])["a"]) is string[] and ["a"]);
+        Assert.True(Through<Mixed>((long?)5) is 5L);
+        Assert.True(Through<Outcome<Voucher>>(new Gift(3)) is Gift { Worth: 3 });
+    }
+
+    [Fact]
+    public void An_immutable_array_that_was_never_set_differs_from_an_empty_one()
+    {
+        var code = ReplicatedClass.ForServer(typeof(Cell<ImmutableArray<int>>));
+        var (unset, empty) = (code.Create(), code.Create());
+        empty.Run(code.Find(nameof(Cell<>.Set))!.Encode([ImmutableArray<int>.Empty], code.CallerRules));
+
+        Assert.Equal(unset.Survey().Fields, code.Load(unset.Save()).Survey().Fields);
+        Assert.NotEqual(unset.Survey().Fields, empty.Survey().Fields);
+    }
+
+    [Fact]
+    public void Two_cases_with_one_stored_name_are_refused() => Assert.Contains(
+        "two cases with the name NoFunds",
+        Assert.Throws<NotSupportedException>(() => ReplicatedClass.ForServer(typeof(Cell<Outcome<Overdrawn>>))).Message,
+        StringComparison.Ordinal);
+
+    [Fact]
+    public void A_state_with_a_deleted_case_is_not_loaded_as_another_one()
+    {
+        var wider = ReplicatedClass.ForServer(typeof(Cell<WiderPayment>));
+        var instance = wider.Create();
+        instance.Run(wider.Find(nameof(Cell<>.Set))!.Encode([new WiderPayment(true)], wider.CallerRules));
+
+        var refusal = Record.Exception(() => ReplicatedClass.ForServer(typeof(Cell<Payment>)).Load(instance.Save()));
+
+        Assert.Contains("case Boolean", refusal?.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_sorted_collection_behind_an_interface_keeps_its_items()
+    {
+        Assert.Equal([1, 2], Through<IReadOnlySet<int>>(ImmutableSortedSet.Create(2, 1)).Order());
+        Assert.False(Through<IReadOnlySet<string>>(FrozenSet.Create(StringComparer.Ordinal, "a")).Contains("A"));
+    }
+
+    [Fact]
+    public void A_value_with_a_cycle_comes_back()
+    {
+        var ring = new Ring();
+        ring.Next = ring;
+
+        var copy = Through(ring);
+
+        Assert.Same(copy, copy.Next);
     }
 
     [Fact]
@@ -139,7 +196,21 @@ public sealed class ModernTypeTests
 
     private union Outcome<T>(T, NoFunds);
 
+    private union Mixed(int[], string[], long?);
+
     private sealed record NoFunds(decimal Missing);
+
+    [StoredAs(nameof(NoFunds))]
+    private sealed record Overdrawn;
+
+    private closed record Voucher;
+
+    private sealed record Gift(int Worth) : Voucher;
+
+    private sealed class Ring
+    {
+        public Ring? Next { get; set; }
+    }
 
     private closed record Card;
 

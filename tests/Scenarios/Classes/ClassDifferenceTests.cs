@@ -62,6 +62,48 @@ public abstract class ClassDifferenceTests<TRight, TChanged>
     });
 
     [Fact]
+    public void A_learner_with_the_state_of_an_outvoted_leader_differs_too() => ClassLab.Run<TRight>(async lab =>
+    {
+        await lab.DeployAsync<TChanged>(1);
+        await lab.JoinAsync(4);
+        await lab.LeadAsync(1);
+
+        await DepositAsync(lab, times: 1);
+        await lab.RestAsync();
+
+        Assert.Equal([1, 4], Enumerable.Range(1, 4).Where(id => lab.Server(id).Class!.Difference.Exists));
+        var result = await lab.Server(4).Class!.CheckAsync(new(new KvReply(new KvResult(KvStatus.Ok, default))));
+        Assert.Equal(KvStatus.Unknown, result.Status);
+    });
+
+    [Fact]
+    public void Of_two_voters_that_differ_neither_answers() => ClassLab.Run<TRight>(async lab =>
+    {
+        await lab.DeployAsync<TChanged>(1);
+        await lab.LeadAsync(1);
+        await lab.Cluster.Leader.Replica.ChangeMembershipAsync([new(MemberChangeKind.Demote, new NodeId(3))]);
+
+        await DepositAsync(lab, times: 1);
+        await lab.RestAsync();
+
+        await RequireRefusalAsync(lab);
+    });
+
+    [Fact]
+    public void A_client_cannot_send_what_only_a_leader_may() => ClassLab.Run<TRight>(async lab =>
+    {
+        var leader = lab.Cluster.Leader;
+        var last = leader.Replica.Raft.LastIndex;
+        var verdict = new KvCommand(LeaderCalls.Verdict with { Value = new byte[8] }, default, new(1), new(1));
+        var wrapped = UnversionedCalls.Wrap(verdict, new ClassStamp(1, new(1), 1, []));
+
+        Assert.Equal(KvStatus.Rejected, (await leader.ExecuteAsync(verdict)).Status);
+        Assert.Equal(
+            KvStatus.Rejected, (await leader.ExecuteAsync(wrapped with { Consistency = ReadConsistency.Log })).Status);
+        Assert.Equal(last, leader.Replica.Raft.LastIndex);
+    });
+
+    [Fact]
     public void A_snapshot_keeps_the_difference_through_a_restart_and_a_transfer() => ClassLab.Run<TRight>(async lab =>
     {
         await DepositAsync(lab, times: 1);

@@ -50,6 +50,16 @@ public sealed class IdempotencyKeyTests
     });
 
     [Fact]
+    public void A_state_that_begins_like_the_keys_is_not_taken_for_them()
+    {
+        var state = "$idempotency keys\nof the user's own serializer"u8.ToArray();
+        ReadOnlyMemory<byte> snapshot = new IdempotencyKeys().PutBefore(state);
+
+        Assert.Equal(0, IdempotencyKeys.Take(ref snapshot, () => { }).Count);
+        Assert.Equal(state, snapshot.ToArray());
+    }
+
+    [Fact]
     public void An_idle_class_drops_its_keys_at_their_end_and_not_before() => ClassLab.Run<First>(async lab =>
     {
         var client = lab.Client<First>();

@@ -108,6 +108,29 @@ public sealed class RuntimeGuardTests
     });
 
     [Fact]
+    public void No_command_runs_while_a_full_disk_keeps_the_record_of_the_former_runtime() => Rig.Run(async rig =>
+    {
+        await (await StartMachineAsync(rig, _old, isNew: true)).StopAsync();
+        rig.Host.DiskFaults.CapacityBytes = 0;
+
+        var refusal = await Assert.ThrowsAnyAsync<IOException>(() => StartMachineAsync(rig, _next));
+
+        Assert.Contains("no room to record .NET 12", refusal.Message, StringComparison.Ordinal);
+    });
+
+    [Fact]
+    public void A_stop_on_a_full_disk_saves_nothing() => Rig.Run(async rig =>
+    {
+        var first = await StartMachineAsync(rig, _saving, isNew: true);
+        await AddAsync(rig, first, group: 1);
+        rig.Host.DiskFaults.CapacityBytes = 0;
+        await first.StopAsync();
+        rig.Host.DiskFaults.CapacityBytes = long.MaxValue;
+
+        await Assert.ThrowsAsync<ForeignStorageException>(() => StartMachineAsync(rig, _next));
+    });
+
+    [Fact]
     public void A_stop_before_the_replay_has_ended_saves_nothing() => RunClass(_old, async lab =>
     {
         await lab.Client<Sum>().CallAsync(sum => sum.Add(5));

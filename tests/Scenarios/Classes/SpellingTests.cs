@@ -82,6 +82,23 @@ public abstract class SpellingTests<TOld, TReworded, TLenient>
         lab => lab.QuotaBytes = 8000);
 
     [Fact]
+    public void Concurrent_writes_beside_a_class_keep_to_the_quota() => ClassLab.Run<TOld>(
+        async lab =>
+        {
+            var value = new string('v', 1000);
+
+            var failures = await Task.WhenAll(Enumerable.Range(0, 20).Select(
+                key => Record.ExceptionAsync(async () => await lab.Clerk.PutAsync($"{key}", value)).AsTask()));
+
+            Assert.All(
+                failures.OfType<Exception>(),
+                failure => Assert.Equal(KvReason.StoreFull, ((KvRejectedException)failure).Refusal?.Reason));
+            // A key counts with 1,200 bytes. The session's results count too, but are never refused.
+            Assert.InRange(lab.Cluster.Leader.StateMachine.KeyCount, 4, 6);
+        },
+        lab => lab.QuotaBytes = 8000);
+
+    [Fact]
     public void A_call_that_is_no_longer_refused_is_a_difference() => ClassLab.Run<TOld>(async lab =>
     {
         await RefuseAsync(lab);

@@ -162,6 +162,37 @@ public sealed class FoundingScenarios
         Assert.True(waits);
     });
 
+    /// <summary>The leader records a founder that has stored its proposal, before that one hears of the commit.</summary>
+    [Fact]
+    public void A_founder_that_still_asks_does_not_take_its_own_record_for_that_of_another_directory() => Run(lab =>
+    {
+        Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
+        foreach (var node in nodes)
+        {
+            GiveFlags(node, nodes);
+            node.Start(0, joins: false, []);
+        }
+
+        lab.Await("a proposal", () => nodes.Any(node => ProposalOf(node) != 0));
+        var leader = nodes.Single(node => ProposalOf(node) != 0);
+        var founder = nodes.First(node => node != leader && node.Node is not null);
+        var hello = new Hello(ProtocolVersions.Supported, "", leader.Member.Id, NodeId.None, leader.Address);
+        var stamp = IncarnationStamp.Bound(ProposalOf(leader));
+        founder.Post(server => Task.FromResult(server.Node.Incarnations.MustNotEnter(hello, stamp)));
+        lab.Await("the arrival of the proposal", () => ProposalOf(founder) != 0);
+
+        var link = lab.World.Network.Link(leader.Host.Index, founder.Host.Index);
+        link.IsUp = false;
+        lab.Sleep(Lab.HeartbeatInterval * 2);
+        link.IsUp = true;
+        lab.Sleep(15_000);
+
+        Assert.Null(founder.RefusedAt);
+        Assert.Equal(stamp.Incarnation, founder.Server!.Node.Incarnation);
+
+        static ulong ProposalOf(Machine node) => node.Server?.Node.Incarnations.Stamp.Incarnation ?? 0;
+    });
+
     [Fact]
     public void A_founder_that_the_leader_reaches_late_is_not_taken_for_one_that_has_run() => Run(lab =>
     {

@@ -83,6 +83,39 @@ public sealed class SavedValuesTests
     });
 
     [Fact]
+    public void All_reads_give_up_while_the_disk_hangs_and_are_served_afterwards() => Rig.Run(async rig =>
+    {
+        await RestartAsync(rig, memoryBytes: long.MaxValue);
+
+        var reads = Enumerable.Range(100, 10).Select(key => ExecuteAsync(KvRequest.Get($"{key}"))).ToArray();
+        await rig.SleepAsync(_latency / 2);
+
+        Assert.All(reads, read => Assert.True(read is { IsCompleted: true, Result.Status: not KvStatus.Ok }));
+        await LoadAsync(rig);
+        await RequireValuesAsync();
+    });
+
+    [Fact]
+    public void A_compaction_while_a_watch_waits_for_the_disk_leaves_no_gap() => Rig.Run(async rig =>
+    {
+        await RestartAsync(rig, memoryBytes: 10 * ValueBytes, isSlow: false);
+        var first = await _clerk.PutAsync("2new", "value");
+        await _clerk.PutAsync("other", "outside the range");
+        await _clerk.PutAsync("200", "its former value is on the disk");
+        await _clerk.PutAsync("other", "last");
+        rig.Host.DiskFaults.ValuesLatency = Rig.Moment * 20;
+
+        var watch = ExecuteAsync(KvRequest.Watch(new KvScan { Prefix = "2" }, first, _latency));
+        await rig.SleepAsync(Rig.Moment);
+        Assert.False(watch.IsCompleted);
+        await _clerk.ExecuteAsync(KvRequest.Compact(Store.Revision));
+
+        var events = (await watch).Result.Events!;
+        Assert.Equal([first], events.Changes.Select(change => change.Revision));
+        Assert.InRange(events.Revision, first, first + 1);
+    });
+
+    [Fact]
     public void A_store_that_may_not_fit_its_memory_is_loaded_at_once() => Rig.Run(async rig =>
     {
         await RestartAsync(rig, memoryBytes: 2 * Keys * ValueBytes);
@@ -110,7 +143,10 @@ public sealed class SavedValuesTests
     private static int SnapshotFiles(Rig rig) => ((SimStorage)rig.Host.Storage).Volume.Files.Keys
         .Count(name => name.Contains(SnapshotHeader.Prefix, StringComparison.Ordinal));
 
-    private async Task RestartAsync(Rig rig, long memoryBytes)
+    private Task<KvReply> ExecuteAsync(KvRequest read) =>
+        _cluster.Leader.ExecuteAsync(LabCluster.Command(read) with { Consistency = ReadConsistency.Stale }).AsTask();
+
+    private async Task RestartAsync(Rig rig, long memoryBytes, bool isSlow = true)
     {
         _cluster = new LabCluster(rig, 1)
         {
@@ -127,7 +163,7 @@ public sealed class SavedValuesTests
         await PutAndSaveAsync(rig, every: 3, isChanged: true);
         await _cluster.StopAsync(1);
         Assert.Equal(2, SnapshotFiles(rig));
-        rig.Host.DiskFaults.ValuesLatency = _latency;
+        rig.Host.DiskFaults.ValuesLatency = isSlow ? _latency : TimeSpan.Zero;
         await _cluster.StartAsync(1);
         await _cluster.SettleAsync();
     }

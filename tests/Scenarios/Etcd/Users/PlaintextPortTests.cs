@@ -56,6 +56,37 @@ public sealed class PlaintextPortTests
     });
 
     [Fact]
+    public void A_login_works_before_the_store_has_users_and_is_checked_afterwards() => Rig.Run(async rig =>
+    {
+        var cluster = NewCluster(rig, 1);
+        await cluster.StartAsync();
+        await using var guesser = ClerkOf(rig, cluster, options => options with { Login = new("root", "guess") });
+        await guesser.PutAsync("k", "v");
+
+        IMessage[] changes =
+        [
+            new AuthUserAddRequest { Name = "root", Password = _root.Password },
+            new AuthUserGrantRoleRequest { User = "root", Role = "root" }, new AuthEnableRequest(),
+        ];
+        foreach (var change in changes)
+            Assert.Null(await new LabCall(cluster.EtcdOf(cluster.Leader), change, login: null).End);
+
+        await Assert.ThrowsAsync<KvRejectedException>(async () => await guesser.GetAsync("k"));
+    });
+
+    [Fact]
+    public void A_node_that_cannot_check_passwords_admits_no_login() => Rig.Run(async rig =>
+    {
+        var cluster = await StartAsync(rig, 1);
+        cluster.Leader.Node.Callers.MatchesPassword = null;
+        await using var root = ClerkOf(rig, cluster, options => options with { Login = _root });
+
+        var denial = await Assert.ThrowsAsync<KvRejectedException>(async () => await root.GetAsync("k"));
+
+        Assert.Contains("AddEtcdApi", denial.Message, StringComparison.Ordinal);
+    });
+
+    [Fact]
     public void A_login_has_only_the_permissions_of_its_user_and_ends_with_its_password() => Rig.Run(async rig =>
     {
         var cluster = await StartAsync(

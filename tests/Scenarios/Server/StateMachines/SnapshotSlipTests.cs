@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.IO.Pipelines;
 using System.Text;
 using RaftKv.Rigs;
 using Xunit;
@@ -11,6 +13,7 @@ public sealed class SnapshotSlipTests
 
     [Theory]
     [InlineData("not rewound", "has saved snapshot")]
+    [InlineData("not seekable", "has saved snapshot")]
     [InlineData("not flushed", "has got an empty snapshot")]
     [InlineData("closed", "no readable stream")]
     [InlineData("changed later", "The stream of CutAsync had")]
@@ -61,8 +64,10 @@ public sealed class SnapshotSlipTests
         Assert.Equal(Commands * 100_000, (await restarted.SubmitAsync("")).Result!.Length);
     });
 
-    private static MemoryStream StreamWith(string slip, string text)
+    private static Stream StreamWith(string slip, string text)
     {
+        if (slip == "not seekable")
+            return PipeReader.Create(new ReadOnlySequence<byte>(Encoding.UTF8.GetBytes(text))).AsStream();
         var stream = slip == "changed later" ? new GrowingStream() : new MemoryStream();
         if (slip != "not flushed")
             stream.Write(Encoding.UTF8.GetBytes(text));

@@ -9,10 +9,12 @@ namespace RaftKv.Scenarios.Server.StateMachines;
 public sealed class SuspectStateTests
 {
     private const string Mark = "suspect-0";
+    private const long Damaged = 0;
 
     [Theory]
     [InlineData(1_000, true)]
     [InlineData(5, false)]
+    [InlineData(Damaged, true)]
     public void A_marked_directory_opens_whole_after_the_step_that_its_server_names(long last, bool isMarked) =>
         Rig.Run(async rig =>
         {
@@ -21,7 +23,8 @@ public sealed class SuspectStateTests
             await lab.WritePastSnapshotAsync(1);
             await lab.StopAsync(1);
             long[] fields = [3, 4, last];
-            await new SmallFile(Mark, [.. "RKVSUSP1"u8], new FormatVersions(1, 1), contentBytes: 24)
+            var magic = last == Damaged ? "RKVSUSP?"u8.ToArray() : "RKVSUSP1"u8.ToArray();
+            await new SmallFile(Mark, [.. magic], new FormatVersions(1, 1), contentBytes: 24)
                 .WriteAsync(lab.DiskOf(1), [.. fields.SelectMany(BitConverter.GetBytes)]);
 
             if (isMarked)
