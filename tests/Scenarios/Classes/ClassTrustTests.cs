@@ -59,14 +59,17 @@ public sealed class ClassTrustTests
         await RequireAgreementAsync(lab, balance: 200);
     });
 
-    [Fact]
-    public void A_state_that_lacks_a_command_is_ignored() => Run(async lab =>
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void A_state_that_lacks_a_command_is_ignored(int piecesBefore) => Run(async lab =>
     {
-        var pieces = await PiecesAsync(lab);
-        await ProposeAsync(lab, pieces[0]);
-        await DepositAsync(lab);
-
-        await ProposeAsync(lab, pieces[1]);
+        foreach (var (number, piece) in (await PiecesAsync(lab)).Index())
+        {
+            if (number == piecesBefore)
+                await DepositAsync(lab);
+            await ProposeAsync(lab, piece);
+        }
 
         await RequireAgreementAsync(lab, balance: 200);
     });

@@ -1,6 +1,7 @@
 using RaftKv.Consensus;
 using RaftKv.Rigs;
 using RaftKv.Sim.Cluster;
+using RaftKv.Sim.World;
 using RaftKv.Startup;
 using RaftKv.Storage;
 using RaftKv.Wire;
@@ -178,14 +179,18 @@ public sealed class FoundingScenarios
         var founder = nodes.First(node => node != leader && node.Node is not null);
         var hello = new Hello(ProtocolVersions.Supported, "", leader.Member.Id, NodeId.None, leader.Address);
         var stamp = IncarnationStamp.Bound(ProposalOf(leader));
-        founder.Post(server => Task.FromResult(server.Node.Incarnations.MustNotEnter(hello, stamp)));
-        lab.Await("the arrival of the proposal", () => ProposalOf(founder) != 0);
 
-        var link = lab.World.Network.Link(leader.Host.Index, founder.Host.Index);
-        link.IsUp = false;
-        lab.Sleep(Lab.HeartbeatInterval * 2);
-        link.IsUp = true;
-        lab.Sleep(15_000);
+        // The question is slow, and the leader's messages after its proposal are even slower.
+        var end = lab.World.Now + TimeSpan.FromSeconds(2);
+        lab.Network.Intercept((in sent) => LabNetwork.KindOf(sent) switch
+        {
+            FrameKind.Request when sent.From == founder.Host.Index => RuleAction.DeliverAfter(Rig.Ms(300)),
+            FrameKind.PeerMessage when sent.To == founder.Host.Index && ProposalOf(founder) != 0 && lab.World.Now < end
+                => RuleAction.DeliverAfter(end - lab.World.Now),
+            _ => RuleAction.Pass,
+        });
+        founder.Post(server => Task.FromResult(server.Node.Incarnations.MustNotEnter(hello, stamp)));
+        lab.Sleep(5_000);
 
         Assert.Null(founder.RefusedAt);
         Assert.Equal(stamp.Incarnation, founder.Server!.Node.Incarnation);
