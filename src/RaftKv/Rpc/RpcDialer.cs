@@ -93,9 +93,12 @@ internal sealed class RpcDialer : IConnectionHandler, IDisposable
     private (ulong Founding, ulong Incarnation) Cluster =>
         _welcome.Founding == 0 ? _demanded : (_welcome.Founding, _welcome.Incarnation);
 
-    /// <summary>Whether the connection leads to a process of the peer that started before this time.</summary>
-    public bool LeadsToProcessBefore(long startedAt) =>
-        IsReady && _welcome.StartedAt > 0 && _welcome.StartedAt < startedAt;
+    /// <summary>
+    /// Whether the connection leads to a process of the peer that started at another time. The times do not say which
+    /// process is the later one, because its host may have a clock that is behind.
+    /// </summary>
+    public bool LeadsToOtherProcess(long startedAt) =>
+        IsReady && _welcome.StartedAt > 0 && startedAt > 0 && _welcome.StartedAt != startedAt;
 
     /// <summary>Ends the pause after a failure, and dials.</summary>
     public void DialNow()

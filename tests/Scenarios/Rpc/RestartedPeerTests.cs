@@ -11,8 +11,8 @@ public sealed class RestartedPeerTests
     [Theory]
     [InlineData(1, false)]
     [InlineData(0, true)]
-    [InlineData(-1, true)]
-    public void A_connection_stays_unless_a_later_process_of_its_peer_dials_in(int laterTicks, bool stays) =>
+    [InlineData(-1, false)]
+    public void A_connection_stays_unless_another_process_of_its_peer_dials_in(int laterTicks, bool stays) =>
         BacklogLab.Run(async lab =>
         {
             var follower = lab.Followers[0].Node.Rpc;
