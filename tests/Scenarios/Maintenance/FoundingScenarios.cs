@@ -169,16 +169,14 @@ public sealed class FoundingScenarios
     {
         Machine[] nodes = [.. Enumerable.Range(1, 3).Select(lab.NewMachine)];
         foreach (var node in nodes)
-        {
-            GiveFlags(node, nodes);
-            node.Start(0, joins: false, []);
-        }
-
+            Init(node, MembersOf(nodes));
+        Serve(nodes);
         lab.Await("a proposal", () => nodes.Any(node => ProposalOf(node) != 0));
         var leader = nodes.Single(node => ProposalOf(node) != 0);
         var founder = nodes.First(node => node != leader && node.Node is not null);
         var hello = new Hello(ProtocolVersions.Supported, "", leader.Member.Id, NodeId.None, leader.Address);
         var stamp = IncarnationStamp.Bound(ProposalOf(leader));
+        var started = founder.Server;
 
         // The question is slow, and the leader's messages after its proposal are even slower.
         var end = lab.World.Now + TimeSpan.FromSeconds(2);
@@ -192,7 +190,7 @@ public sealed class FoundingScenarios
         founder.Post(server => Task.FromResult(server.Node.Incarnations.MustNotEnter(hello, stamp)));
         lab.Sleep(5_000);
 
-        Assert.Null(founder.RefusedAt);
+        Assert.Same(started, founder.Server);
         Assert.Equal(stamp.Incarnation, founder.Server!.Node.Incarnation);
 
         static ulong ProposalOf(Machine node) => node.Server?.Node.Incarnations.Stamp.Incarnation ?? 0;
