@@ -165,6 +165,8 @@ internal sealed class ExplanationPage<TState, TInput, TOutput>(
           --op:#2c3541;--stripe:#1c222a;--why:#ff8a92;--legal:#1b3123;--end:#5cc27a}}
         h1{font-size:19px;margin:0 0 4px}p{margin:4px 0}ol{margin:6px 0 12px;color:var(--soft)}a{color:inherit}
         h1,p,li{white-space:break-spaces;overflow-wrap:anywhere}
+        .cyrillic{text-decoration:underline dotted}.greek{text-decoration:underline dashed}
+        .decomposed{text-decoration:underline wavy}
         .why{font-size:16px;font-weight:600;color:var(--why)}
         #view{overflow:auto;max-height:70vh;border:1px solid var(--line);border-radius:6px}
         #lanes{position:relative}

@@ -12,24 +12,10 @@ internal static partial class PageText
     private const string RightToLeftLetter =
         @"(?:[\u0590-\u08FF\uFB1D-\uFDFF\uFE70-\uFEFC]|[\uD802\uD803\uD83A\uD83B][\uDC00-\uDFFF])";
 
-    /// <summary>The Greek and Cyrillic letters that most fonts draw like Latin ones.</summary>
-    private const string LikeLatin = "ΑΒΕΖΗΙΚΜΝΟΡΤΥΧνοАВЕЅІЈКМНОРСТХаеѕіјорсух";
-
-    private const string UnlikeLatin = $@"[\u0370-\u052F-[{LikeLatin}]]";
-
-    /// <summary>Such a letter is escaped unless it stands in words that are plainly Greek or Cyrillic.</summary>
-    private const string Disguised =
-        $"(?<!{UnlikeLatin}[ {LikeLatin}]{{0,20}})[{LikeLatin}](?![ {LikeLatin}]{{0,20}}{UnlikeLatin})";
-
-    /// <summary>
-    /// A joiner or a variation selector after a Latin letter is not seen, and an accent looks like the composed letter.
-    /// </summary>
-    private const string Attached = @"(?<![^ -~])[\u200C\u200D]|(?<=[A-Za-z])[\u0300-\u036F\uFE00-\uFE0F]";
-
     /// <summary>The content of an element.</summary>
     public static string Content(string text) => string.Concat(
         RightToLeftWords().Split(Visible(text)).Select(WebUtility.HtmlEncode)
-            .Select((part, position) => position % 2 == 0 ? part : $"<bdi>{part}</bdi>"));
+            .Select((part, position) => position % 2 == 0 ? Underlined(part) : $"<bdi>{part}</bdi>"));
 
     /// <summary>The value of an attribute, or a title. Neither can have elements, so marks set the direction.</summary>
     public static string Attribute(string text) =>
@@ -37,6 +23,11 @@ internal static partial class PageText
 
     /// <summary>Keeps a text that has no escapes yet from looking as if it had.</summary>
     public static string Literal(string text) => FalseEscape().Replace(text, @"\x5C");
+
+    private static string Underlined(string html) =>
+        LikeLatin().Replace(html, found => $"<u class={KindOf(found)}>{found.Value}</u>");
+
+    private static string KindOf(Match found) => found.Groups.Values.Last(group => group.Success).Name;
 
     private static string Visible(string text) => Invisible().Replace(
         text, found => char.ConvertToUtf32(found.Value, 0) switch
@@ -46,11 +37,17 @@ internal static partial class PageText
             var code => $@"\U{code:X8}",
         });
 
-    /// <summary>Elsewhere the two joiners stay, because they are part of Persian words and of emoji.</summary>
+    /// <summary>Joiners and variation selectors count only within ASCII, because Persian and emoji need them.</summary>
     [GeneratedRegex(
         @"[\p{Cc}\p{Cf}\p{Z}\u034F\u115F\u1160\u17B4\u17B5\u2800\u3164\uFFA0-[ \u200C\u200D]]|\uDB40[\uDC00-\uDC7F]"
-        + $"|{Attached}|{Disguised}")]
+        + @"|(?<![^ -~])[\u200C\u200D\uFE00-\uFE0F](?![^ -~])")]
     private static partial Regex Invisible();
+
+    /// <summary>Letters that may look like others. Escapes would make ordinary words unreadable.</summary>
+    [GeneratedRegex(
+        @"(?<decomposed>\p{L}[\u0300-\u036F]+)|(?<cyrillic>[\u0400-\u052F]+(?![\u0300-\u036F]))"
+        + @"|(?<greek>[\u0370-\u03FF\u1F00-\u1FFF]+(?![\u0300-\u036F]))")]
+    private static partial Regex LikeLatin();
 
     [GeneratedRegex(@"\\(?=[xuU][0-9A-F]{2})")]
     private static partial Regex FalseEscape();

@@ -26,13 +26,9 @@ export const showText = (element, text) => element.replaceChildren(...exactly(te
 
 // Users' keys and values appear exactly as they are, by the rules of PageText.cs. Line breaks stay.
 const blank = /[\p{Zs}\u034F\u115F\u1160\u17B4\u17B5\u2800\u3164\uFFA0\u{E0000}-\u{E007F}]/v.source;
-const likeLatin = 'ΑΒΕΖΗΙΚΜΝΟΡΤΥΧνοАВЕЅІЈКМНОРСТХаеѕіјорсух';
-const unlikeLatin = String.raw`[[\u0370-\u052F]--[${likeLatin}]]`;
-const invisible = new RegExp([
-  String.raw`[[[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u{10000}-\u{10FFFF}]]${blank}]--[ \n\u200C\u200D]]`,
-  /(?<![^ -~])[\u200C\u200D]|(?<=[A-Za-z])[\u0300-\u036F\uFE00-\uFE0F]/v.source,
-  `(?<!${unlikeLatin}[ ${likeLatin}]{0,20})[${likeLatin}](?![ ${likeLatin}]{0,20}${unlikeLatin})`,
-].join('|'), 'gv');
+const attached = /(?<![^ -~])[\u200C\u200D\uFE00-\uFE0F](?![^ -~])/v.source;
+const invisible = new RegExp(
+  String.raw`[[[[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]--[\u{10000}-\u{10FFFF}]]${blank}]--[ \n\u200C\u200D]]|${attached}`, 'gv');
 const rightToLeft = /[\u0590-\u08FF\uFB1D-\uFDFF\uFE70-\uFEFC\u{10800}-\u{10FFF}\u{1E800}-\u{1EFFF}]/v.source;
 const rightToLeftWords = new RegExp(`(${rightToLeft}(?:[^A-Za-z"=→\\n]*${rightToLeft})?)`, 'v');
 
@@ -42,11 +38,18 @@ export const withEscapes = text => text.replace(invisible, character => {
   return code.length <= 2 ? `\\x${code.padStart(2, '0')}` : `\\u${code.padStart(4, '0')}`;
 });
 
-const exactly = (text, parent) => withEscapes(text).split(rightToLeftWords).map((part, position) => {
-  if (position % 2 === 0) return part;
-  const isolated = parent instanceof SVGElement ? shape('tspan', {class: 'isolated'}) : html('bdi', {});
-  return Object.assign(isolated, {textContent: part});
-});
+const likeLatin = /(\p{L}[\u0300-\u036F]+|(?:[\u0400-\u052F]+|[\u0370-\u03FF\u1F00-\u1FFF]+)(?![\u0300-\u036F]))/v;
+const kindOf = letters =>
+  /[\u0300-\u036F]$/.test(letters) ? 'decomposed' : /[\u0400-\u052F]/.test(letters) ? 'cyrillic' : 'greek';
+
+function exactly(text, parent) {
+  const wrap = (part, name, kind) => Object.assign(
+    parent instanceof SVGElement ? shape('tspan', {class: kind}) : html(name, {class: kind}), {textContent: part});
+  const underlined = part =>
+    part.split(likeLatin).map((letters, position) => position % 2 ? wrap(letters, 'u', kindOf(letters)) : letters);
+  return withEscapes(text).split(rightToLeftWords)
+    .flatMap((part, position) => position % 2 ? wrap(part, 'bdi', 'isolated') : underlined(part));
+}
 
 // The states that begin a band. A band lasts while the role and the term stay the same.
 export const bandsOf = states =>

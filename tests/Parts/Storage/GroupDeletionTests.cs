@@ -49,6 +49,22 @@ public sealed class GroupDeletionTests
     }
 
     [Fact]
+    public void A_group_whose_snapshot_does_not_open_is_not_taken_for_a_deleted_one()
+    {
+        Assert.True(_lives.Run(FillAsync));
+        var files = _lives.Files;
+        foreach (var name in files.Names.Where(one => one.StartsWith(SnapshotHeader.Prefix, StringComparison.Ordinal)))
+            files.Delete(name);
+
+        Assert.True(_lives.Run(async disk =>
+        {
+            using var storage = await OpenAsync(disk);
+            foreach (var start in new[] { FirstStart.Refused, FirstStart.Refused, FirstStart.Joins })
+                await Assert.ThrowsAsync<CorruptStorageException>(() => storage.OpenGroupAsync(_kept, start));
+        }));
+    }
+
+    [Fact]
     public void A_deleted_group_can_begin_again()
     {
         Assert.True(_lives.Run(FillAsync));

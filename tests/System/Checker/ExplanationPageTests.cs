@@ -78,12 +78,11 @@ public sealed partial class ExplanationPageTests(Browser browser) : IClassFixtur
     }
 
     [BrowserFact]
-    public async Task Letters_that_look_like_Latin_ones_are_shown_as_escapes()
+    public async Task Letters_that_look_like_Latin_ones_are_underlined()
     {
         await using var page = await ShowStaleReadAsync("k", LookAlikes.Text, "b");
 
-        var text = Assert.Single(await page.RenderedAsync(".why"));
-        Assert.Contains(LookAlikes.Shown, text, StringComparison.Ordinal);
+        await LookAlikes.AssertMarkedAsync(page, ".why");
     }
 
     [BrowserFact]

@@ -220,12 +220,12 @@ public sealed class BrowserTests(Browser browser) : IClassFixture<Browser>, IDis
     }
 
     [BrowserFact]
-    public async Task Letters_that_look_like_Latin_ones_are_shown_as_escapes()
+    public async Task Letters_that_look_like_Latin_ones_are_underlined()
     {
         await using var page = await ShowAsync(_timeline with { Violation = LookAlikes.Text });
 
-        Assert.EndsWith(
-            LookAlikes.Shown, Assert.Single(await page.RenderedAsync("#violation")), StringComparison.Ordinal);
+        await LookAlikes.AssertMarkedAsync(page, "#violation");
+        await LookAlikes.AssertMarkedAsync(page, "#detail");
     }
 
     [BrowserFact]

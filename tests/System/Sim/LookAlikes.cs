@@ -1,11 +1,25 @@
+using PuppeteerSharp;
+using Xunit;
+
 namespace RaftKv.SystemTests.Sim;
 
-/// <summary>A text that resembles another one, and how each page shows it. Plain Russian and Greek stay.</summary>
+/// <summary>A text whose words resemble others. Each page keeps it readable, and marks what is not seen.</summary>
 internal static class LookAlikes
 {
-    private const string Plain = " - а ты в Москве - νερό - caf\u00E9";
+    public const string Text = "p\u0430y \u041C\u0410\u041C\u0410 \u03BFk cafe\u0301 caf\u00E9 x\u200Dy";
 
-    public const string Text = $"p\u0430y \u0441\u043E\u0440 x\u200Dy cafe\u0301{Plain}";
+    public static async Task AssertMarkedAsync(IPage page, string selector)
+    {
+        var shown = Assert.Single(await page.RenderedAsync(selector));
+        var marks = await page.EvaluateFunctionAsync<string[]>(
+            """
+            selector => [...document.querySelectorAll(`${selector} u`)]
+              .map(mark => `${mark.textContent} ${getComputedStyle(mark).textDecorationStyle}`)
+            """,
+            selector);
 
-    public const string Shown = $@"p\u0430y \u0441\u043E\u0440 x\u200Dy cafe\u0301{Plain}";
+        Assert.Contains(Text.Replace("\u200D", @"\u200D", StringComparison.Ordinal), shown, StringComparison.Ordinal);
+        Assert.Equal(
+            ["\u0430 dotted", "\u041C\u0410\u041C\u0410 dotted", "\u03BF dashed", "e\u0301 wavy"], marks.Distinct());
+    }
 }
