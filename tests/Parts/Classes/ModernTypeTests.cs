@@ -98,6 +98,21 @@ public sealed class ModernTypeTests
     }
 
     [Fact]
+    public void The_numbers_of_an_enum_do_not_change_the_order_of_its_keys()
+    {
+        Assert.Equal(Saved(Plan.Free, Plan.Team), Saved(ReversedPlan.Free, ReversedPlan.Team));
+
+        static byte[] Saved<T>(params T[] keys)
+            where T : notnull
+        {
+            var code = ReplicatedClass.ForServer(typeof(Cell<Dictionary<T, int>>));
+            var instance = code.Create();
+            instance.Run(code.Find(nameof(Cell<>.Set))!.Encode([keys.ToDictionary(key => key, _ => 1)], code.Rules));
+            return instance.Save();
+        }
+    }
+
+    [Fact]
     public void A_value_with_a_cycle_comes_back()
     {
         var ring = new Ring();
@@ -188,6 +203,18 @@ public sealed class ModernTypeTests
         where T : INumberBase<T> => Assert.All(
             (double[])[0, 1, -2.5, 0.1, 1e30, 1e-30],
             number => Assert.Equal(T.CreateSaturating(number), Through(T.CreateSaturating(number))));
+
+    private enum Plan
+    {
+        Free,
+        Team,
+    }
+
+    private enum ReversedPlan
+    {
+        Team,
+        Free,
+    }
 
     private union Payment(NoFunds, string, int);
 

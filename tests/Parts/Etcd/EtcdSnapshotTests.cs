@@ -101,6 +101,13 @@ public sealed class EtcdSnapshotTests
     }
 
     [Fact]
+    public void A_file_of_RaftKv_has_its_mark()
+    {
+        Assert.True(BoltMeta.HasOwnMark(Database([Put(2, "a")])));
+        Assert.False(BoltMeta.HasOwnMark(new byte[BoltMeta.SmallestPageBytes]));
+    }
+
+    [Fact]
     public void A_lease_has_its_remaining_time_if_etcd_has_stored_one() => Assert.Equal(
         [(1, 60_000, 60_000), (2, 60_000, 5_000)],
         Restore(Database([Lease(1, 60), Lease(2, 60, remaining: 5)])).State.Leases.All);

@@ -62,6 +62,20 @@ public abstract class ClassDifferenceTests<TRight, TChanged>
     });
 
     [Fact]
+    public void An_outvoted_leader_gives_no_backup_before_its_verdict() => ClassLab.Run<TRight>(async lab =>
+    {
+        await lab.DeployAsync<TChanged>(1);
+        await lab.LeadAsync(1);
+        var (leader, refusal) = (lab.Server(1).Class!, default(string));
+        leader.Difference.Began += () => refusal = leader.WhyNoBackup;
+
+        await DepositAsync(lab, times: 1);
+        await lab.RestAsync();
+
+        Assert.NotNull(refusal);
+    });
+
+    [Fact]
     public void A_learner_with_the_state_of_an_outvoted_leader_differs_too() => ClassLab.Run<TRight>(async lab =>
     {
         await lab.DeployAsync<TChanged>(1);

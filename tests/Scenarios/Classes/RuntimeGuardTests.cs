@@ -1,5 +1,6 @@
 using System.IO.Hashing;
 using RaftKv.Classes;
+using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.Rigs;
 using RaftKv.Server;
@@ -128,6 +129,26 @@ public sealed class RuntimeGuardTests
         rig.Host.DiskFaults.CapacityBytes = long.MaxValue;
 
         await Assert.ThrowsAsync<ForeignStorageException>(() => StartMachineAsync(rig, _next));
+    });
+
+    [Fact]
+    public void A_command_that_has_not_run_before_a_saved_stop_prevents_no_start() => RunClass(_saving, async lab =>
+    {
+        await lab.LeadAsync(1);
+        await lab.Client<Sum>().CallAsync(sum => sum.Add(5));
+        await lab.RestAsync();
+        await lab.Cluster.StopAsync(2);
+        await lab.Cluster.StopAsync(3);
+        var leader = lab.Server(1);
+        var call = lab.Client<Sum>().CallAsync(sum => sum.Count());
+        await lab.Rig.SleepAsync(LabCluster.ElectionTimeout * 3);
+        Assert.True(leader.Replica.Raft.LastIndex > leader.Replica.Applied);
+        await lab.Cluster.StopAsync(1);
+
+        lab.Cluster.Runtime = _next;
+
+        Assert.Null(await Record.ExceptionAsync(lab.Cluster.StartAsync));
+        await Assert.ThrowsAnyAsync<ClerkException>(() => call);
     });
 
     [Fact]

@@ -4,6 +4,7 @@ using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
+using RaftKv.Rigs;
 using Xunit;
 
 namespace RaftKv.Scenarios.Classes;
@@ -108,6 +109,36 @@ public abstract class SpellingTests<TOld, TReworded, TLenient>
     });
 
     [Fact]
+    public void So_are_several_that_the_log_confirms_together() => ClassLab.Run<TOld>(async lab =>
+    {
+        await Task.WhenAll(Enumerable.Range(0, 5).Select(_ => RefuseAsync(lab)));
+        await lab.RestAsync();
+
+        await lab.DeployAsync<TLenient>(1);
+
+        Assert.Contains("differs", Assert.Single(lab.Faults), StringComparison.Ordinal);
+    });
+
+    [Fact]
+    public void Calls_that_overlap_a_reworded_refusal_leave_one_digest() => ClassLab.Run<TOld>(async lab =>
+    {
+        await lab.DeployAsync<TReworded>(1);
+        await lab.LeadAsync(2);
+        lab.Rig.Host.DiskFaults.MeanLatency = Rig.Ms(2);
+
+        await Task.WhenAll(Enumerable.Range(0, 4).Select(async caller =>
+        {
+            await lab.Rig.SleepAsync(Rig.Ms(caller));
+            for (var call = 0; call < 5; call++)
+                await (caller == 0 ? RefuseAsync(lab) : (Task)lab.Client<TOld>().CallAsync(till => till.Take(1)));
+        }));
+        await lab.RestAsync();
+
+        Assert.Empty(lab.Faults);
+        Assert.Single(lab.Cluster.Servers.DistinctBy(server => server.StateMachine.State.Class.Digest));
+    });
+
+    [Fact]
     public void A_shared_default_makes_no_difference_after_restarts() => ClassLab.Run<TOld>(async lab =>
     {
         for (var id = 1; id <= 3; id++)
@@ -145,6 +176,21 @@ public sealed class VersionedSpellingTests
         await lab.RestAsync();
         Assert.Equal(3, lab.Logged("has refused its call"));
         await lab.DeployAsync<Reworded>(1, 2, 3);
+        Assert.Empty(lab.Faults);
+    });
+
+    [Fact]
+    public void A_shared_default_in_the_arguments_of_a_timer_makes_no_difference() => ClassLab.Run<Planner>(async lab =>
+    {
+        await lab.Client<Planner>().CallAsync(till => till.Open());
+        await lab.RestAsync();
+        lab.Server(1).Replica.Snapshots.TakeNow();
+        await lab.RestAsync();
+        await lab.DeployAsync<Planner>(1);
+
+        await lab.Client<Planner>().CallAsync(till => till.Plan());
+        await lab.RestAsync();
+
         Assert.Empty(lab.Faults);
     });
 
@@ -187,6 +233,18 @@ public sealed class VersionedSpellingTests
 
     [ClassVersion(1)]
     public sealed class Old : Till;
+
+    [ClassVersion(1)]
+    public sealed class Planner : Till
+    {
+        public void Plan()
+        {
+            Tariff[] offer = [Tariffs[0], Tariff.Basic];
+            Replicated.CallAt(Replicated.Time.GetUtcNow().AddDays(1), () => Offer(offer));
+        }
+
+        public void Offer(Tariff[] offer) => Tariffs.AddRange(offer);
+    }
 
     [ClassVersion(1)]
     public sealed class Reworded : RewordedTill;

@@ -1,3 +1,4 @@
+using RaftKv.Consensus;
 using RaftKv.KeyValue;
 using RaftKv.Rigs;
 using RaftKv.Scheduling;
@@ -54,6 +55,26 @@ public sealed class FullHeapTests
             var number = new RequestId(++requests);
             return (await cluster.Leader.ExecuteAsync(new KvCommand(request, session.Client, number, number))).Status;
         }
+    });
+
+    [Fact]
+    public void The_full_heap_of_a_learner_stops_no_write() => Rig.Run(async rig =>
+    {
+        var cluster = new LabCluster(rig, 2)
+        {
+            Adapt = platform => platform with { LiveHeapBytes = new Heap().Measure },
+            Configure = options => options with { KeyValue = new() { Memory = new MemoryAccount(Limit) } },
+        };
+        await cluster.StartAsync();
+        var learner = cluster.Follower;
+        await cluster.Leader.Replica.ChangeMembershipAsync([new(MemberChangeKind.Demote, learner.Replica.Raft.Id)]);
+        var heap = (Heap)learner.Node.Platform.LiveHeapBytes!.Target!;
+
+        heap.Live = heap.Measured = Limit / 10 * 9;
+        await rig.SleepAsync(LabCluster.ElectionTimeout * 2);
+
+        Assert.True(learner.Node.Memory.IsHeapFull);
+        Assert.Equal(2, await cluster.NewClerk().PutAsync("k", "v"));
     });
 
     /// <summary>A heap whose figure changes only when the node asks for a collection.</summary>
