@@ -116,7 +116,7 @@ public abstract class SpellingTests<TOld, TReworded, TLenient>
 
         await lab.DeployAsync<TLenient>(1);
 
-        Assert.Contains("differs", Assert.Single(lab.Faults), StringComparison.Ordinal);
+        Assert.Equal(1, lab.Server(1).StateMachine.State.Class.Comparison.Difference?.FirstCall);
     });
 
     [Fact]
@@ -191,6 +191,10 @@ public sealed class VersionedSpellingTests
         await lab.Client<Planner>().CallAsync(till => till.Plan());
         await lab.RestAsync();
 
+        var timers = lab.Cluster.Servers.ConvertAll(
+            server => ((ClassInstance)server.StateMachine.State.Class.Object.Instance).Survey().Fields[0]);
+        Assert.Equal(2, timers.DistinctBy(field => field with { ValueHash = null }).Count());
+        Assert.NotNull(Assert.Single(timers.Select(field => field.ValueHash).Distinct()));
         Assert.Empty(lab.Faults);
     });
 
@@ -235,15 +239,21 @@ public sealed class VersionedSpellingTests
     public sealed class Old : Till;
 
     [ClassVersion(1)]
-    public sealed class Planner : Till
+    public sealed class Planner
     {
+        private static readonly List<string> _usual = ["EUR"];
+
+        private List<string> _currencies = [];
+
+        public void Open() => _currencies = _usual;
+
         public void Plan()
         {
-            Tariff[] offer = [Tariffs[0], Tariff.Basic];
-            Replicated.CallAt(Replicated.Time.GetUtcNow().AddDays(1), () => Offer(offer));
+            List<string>[] offers = [_currencies, _usual];
+            Replicated.CallAt(Replicated.Time.GetUtcNow().AddDays(1), () => Offer(offers));
         }
 
-        public void Offer(Tariff[] offer) => Tariffs.AddRange(offer);
+        public void Offer(List<string>[] offers) => _currencies = offers[0];
     }
 
     [ClassVersion(1)]
