@@ -14,7 +14,7 @@ internal static partial class PageText
 
     /// <summary>The content of an element.</summary>
     public static string Content(string text) => string.Concat(
-        RightToLeftWords().Split(Visible(text)).Select(WebUtility.HtmlEncode)
+        RightToLeftWords().Split(Visible(text)).Select(part => WebUtility.HtmlEncode(part))
             .Select((part, position) => position % 2 == 0 ? Underlined(part) : $"<bdi>{part}</bdi>"));
 
     /// <summary>The value of an attribute, or a title. Neither can have elements, so marks set the direction.</summary>

@@ -124,7 +124,7 @@ internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan tim
             RequireApplied(members, firstOfSuccessor);
     }
 
-    /// <summary>A follower returns on another host, as a pod does. Its leader must not wait for TCP to give up.</summary>
+    /// <summary>A follower returns on another host, as a pod does. Nobody may wait for TCP to give up.</summary>
     private void MoveFollower(Machine leader, Configuration members)
     {
         var followers = Servers.Where(each => each != leader.Server && members.Find(each.Replica.Raft.Id) is not null);

@@ -163,7 +163,7 @@ public sealed class FoundingScenarios
         Assert.True(waits);
     });
 
-    /// <summary>The leader records a founder that has stored its proposal, before that one hears of the commit.</summary>
+    /// <summary>The leader records a founder that has stored its proposal, and knows of no commit yet.</summary>
     [Fact]
     public void A_founder_that_still_asks_does_not_take_its_own_record_for_that_of_another_directory() => Run(lab =>
     {
