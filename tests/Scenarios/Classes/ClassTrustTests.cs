@@ -1,4 +1,3 @@
-using RaftKv.Classes;
 using RaftKv.Client;
 using RaftKv.Consensus;
 using RaftKv.KeyValue;
