@@ -117,6 +117,7 @@ public sealed class RuntimeGuardTests
         var refusal = await Assert.ThrowsAnyAsync<IOException>(() => StartMachineAsync(rig, _next));
 
         Assert.Contains("no room to record .NET 12", refusal.Message, StringComparison.Ordinal);
+        Assert.True(DiskFullException.IsCauseOf(refusal));
     });
 
     [Fact]

@@ -231,6 +231,9 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
     {
         var machine = _cluster.MachineOf(server);
         var (stray, known) = (StrayOf(server), server.Replica.Applied);
+        // A leader learns between two entries that it is outvoted, so a snapshot of its last one may be older.
+        if (server.Replica.Snapshots.LastCut.Index >= known || server.Replica.Raft.Snapshot.Index >= known)
+            return;
         machine.Host.Post(() => server.Replica.Snapshots.TakeNow());
         if (!World.RunUntil(() => server.Replica.Raft.Snapshot.Index >= known, _timeout * Patience) || !Differs(server))
             return;

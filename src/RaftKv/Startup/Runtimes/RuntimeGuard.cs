@@ -57,8 +57,15 @@ internal sealed partial class RuntimeGuard
         var stored = await RuntimeFile.ReadAsync(_disk);
         if (stored?.Major == _runtime.Major)
             return;
-        if (!await new RuntimeFile(_runtime.Major, SavedEntries: 0).TryWriteAsync(_disk) && stored is not null)
-            throw new IOException($"The disk has no room to record .NET {_runtime.Major}. Free some space.");
+        var file = new RuntimeFile(_runtime.Major, SavedEntries: 0);
+        try
+        {
+            await (stored is null ? file.TryWriteAsync(_disk) : file.WriteAsync(_disk));
+        }
+        catch (IOException full) when (DiskFullException.IsCauseOf(full))
+        {
+            throw new IOException($"The disk has no room to record .NET {_runtime.Major}. Free some space.", full);
+        }
     }
 
     /// <summary>

@@ -29,12 +29,17 @@ internal readonly record struct RuntimeFile(int Major, long SavedEntries)
         : null;
 
     /// <summary>Creates or replaces the file, atomically and durably.</summary>
+    public Task WriteAsync(IDisk disk) => _file.WriteAsync(disk, Encode());
+
+    /// <inheritdoc cref="WriteAsync"/>
     /// <returns>False if the disk is full.</returns>
-    public Task<bool> TryWriteAsync(IDisk disk)
+    public Task<bool> TryWriteAsync(IDisk disk) => _file.TryWriteAsync(disk, Encode());
+
+    private byte[] Encode()
     {
         var content = new byte[ContentBytes];
         BinaryPrimitives.WriteInt32LittleEndian(content, Major);
         BinaryPrimitives.WriteInt64LittleEndian(content.AsSpan(4), SavedEntries);
-        return _file.TryWriteAsync(disk, content);
+        return content;
     }
 }
