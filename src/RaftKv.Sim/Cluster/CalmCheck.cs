@@ -22,7 +22,7 @@ internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan tim
     private const int Attempt = 30;
     private const int ToAnswer = 8;
 
-    /// <summary>A voter dials in when it asks for votes, which is after two election time-outs at most.</summary>
+    /// <summary>A voter dials in when it asks for votes, after two of its own election time-outs at most.</summary>
     private const int ToReturn = 4;
 
     /// <summary>A turn may begin a millisecond late, and a leader announces a commit after another one.</summary>
@@ -135,7 +135,8 @@ internal sealed class CalmCheck(SimWorld world, SimCluster cluster, TimeSpan tim
         world.RunFor(timeout / 2);
         moved.Host.StartIfDown();
         world.Await($"the start of {moved.Address}", () => moved.Server is not null);
-        if (!world.RunUntil(() => moved.Server is { Replica.Raft.Leader.Value: > 0 }, timeout * ToReturn))
+        var ownTimeout = moved.Server!.Replica.Raft.Options.ElectionTimeout;
+        if (!world.RunUntil(() => moved.Server is { Replica.Raft.Leader.Value: > 0 }, ownTimeout * ToReturn))
             world.Fail(Property, $"{moved.Address} has moved, and hears no leader for {ToReturn} election time-outs");
     }
 
