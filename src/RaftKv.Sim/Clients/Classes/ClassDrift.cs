@@ -235,7 +235,8 @@ internal sealed class ClassDrift : RepeatingFaults, IClassDrift
         if (server.Replica.Snapshots.LastCut.Index >= known || server.Replica.Raft.Snapshot.Index >= known)
             return;
         machine.Host.Post(() => server.Replica.Snapshots.TakeNow());
-        if (!World.RunUntil(() => server.Replica.Raft.Snapshot.Index >= known, _timeout * Patience) || !Differs(server))
+        var snapshots = server.Replica.Snapshots;
+        if (!World.RunUntil(() => snapshots.InForce.Index >= known, _timeout * Patience) || !Differs(server))
             return;
         machine.Host.Crash(isPowerLoss: false);
         machine.Host.StartIfDown();
